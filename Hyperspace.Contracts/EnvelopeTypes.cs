@@ -21,6 +21,9 @@ public static class EnvelopeTypes
     /// <summary>The type name of a signed message (envelope) that contains an <c>OutcomeCounts</c> record.</summary>
     public const string Outcomes = "hyperspace.outcomes";
 
+    /// <summary>The type name of a signed message (envelope) that contains a <c>UsageCounts</c> record.</summary>
+    public const string Usage = "hyperspace.usage";
+
     /// <summary>The whole text of a large run, in data of commit 06e0617d. It moves to the run store when that data is opened.</summary>
     public const string RunBody = "hyperspace.run-body";
 

@@ -24,11 +24,14 @@ public static class RpcMethods
     /// <summary>Reconciles a circle's membership log. Unary: <c>CircleLogRequest</c> → <c>CircleLogReply</c>.</summary>
     public const string CircleLog = "circle.log";
 
-    /// <summary>Stores a circle record on a member. Unary: <c>Envelope</c> → empty, each inside a <c>CircleCiphertext</c>.</summary>
-    public const string CirclePush = "circle.push";
+    /// <summary>Stores circle records on a member. Unary: <c>RecordBatch</c> → <c>RecordBatchResult</c>, each inside a <c>CircleCiphertext</c>.</summary>
+    public const string CirclePut = "circle.put";
 
-    /// <summary>Synchronizes a circle's records. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>, each inside a <c>CircleCiphertext</c>.</summary>
-    public const string CircleSync = "circle.sync";
+    /// <summary>Compares two members' records. Unary: <c>SetRanges</c> → <c>SetRanges</c>, each inside a <c>CircleCiphertext</c>.</summary>
+    public const string CircleReconcile = "circle.reconcile";
+
+    /// <summary>Fetches circle records from a member. Unary: <c>RecordIds</c> → <c>RecordBatch</c>, each inside a <c>CircleCiphertext</c>.</summary>
+    public const string CircleGet = "circle.get";
 
     /// <summary>Calls a tool. Server streaming: <c>ToolInvocation</c> → stream of <c>ToolInvocationFrame</c>.</summary>
     public const string ToolInvoke = "tool.invoke";

@@ -119,7 +119,6 @@ public static class LearningExtensions
         var runEntries = resolver.GetService<RunEntries>();
         var catalog = resolver.GetService<LessonCatalog>();
         catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
-        catalog.CountDeliveries = resolver.GetService<OutcomeLog>().CountDeferred;
 
         var runs = resolver.GetService<TrajectoryServices>();
         return taskType =>

@@ -315,7 +315,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             await everywhere.WaitAsync(DeletionTimeout, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var members = await published.Value!.Confirmations.ConfigureAwait(false);
+        // A deletion promises that no responding member returns the note. A new note promises only its replicas.
+        var needed = decision.Note is null ? Publication.AllMembers : ReplicationLimits.ReplicationFactor - 1;
+        var members = await published.Value!.WaitAsync(needed).ConfigureAwait(false);
         return decision.Records is [{ Route: not RecordRoute.Circle }, ..]
             ? results[0]
             : new RecordReplicator.ReplicationResult(members, 0, Task.FromResult(true), null);

@@ -23,7 +23,7 @@ public enum OutcomeKind
     /// <summary>The sessions that met an error, by project and signature. They never leave this peer.</summary>
     Failure = 5,
 
-    /// <summary>The deliveries of all lessons from feedback together. A run receives dozens, so a record for each would flood the circle.</summary>
+    /// <summary>The deliveries of all lessons from feedback together.</summary>
     Conventions = 8,
 
     /// <summary>The requests with which a model drew and audited lessons.</summary>
@@ -88,9 +88,6 @@ public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Res
 
     /// <summary>The occasion's earlier outcome, or null. The log remembers only its latest occasions, and relies on this for an older one.</summary>
     public EarlierOutcome? Replaces { get; init; }
-
-    /// <summary>The number of tokens that showing the subject cost.</summary>
-    public int Tokens { get; init; }
 
     /// <summary>Returns the result for a success or a failure.</summary>
     public static OutcomeResult ResultOf(bool isSuccess) => isSuccess ? OutcomeResult.Succeeded : OutcomeResult.Failed;

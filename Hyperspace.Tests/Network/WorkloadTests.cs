@@ -6,7 +6,8 @@ namespace Hyperspace.Tests.Network;
 [ThoroughClass]
 public sealed class WorkloadTests
 {
-    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(3, 6)];
+    // The high seeds found a lasting report of a full disk, a leaver's lost list, and a result that was also refunded.
+    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(3, 6), 120_026, 120_064, 120_090];
 
     [ThoroughTheory]
     [Nightly]

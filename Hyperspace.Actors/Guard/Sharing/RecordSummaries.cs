@@ -48,7 +48,10 @@ internal static class RecordSummaries
             EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
             EnvelopeTypes.CapabilityDigest => [new(SharedKinds.Sync, "Digest that renews or announces this peer's tool descriptions")],
             EnvelopeTypes.CapabilityTerms => [new(SharedKinds.Sync, "Hashes of the words in the descriptions of this peer's public tools")],
-            EnvelopeTypes.Outcomes => [new(SharedKinds.Vote, "Automatic counts of how often a lesson, skill, example or worker was used or helped")],
+            EnvelopeTypes.Outcomes or EnvelopeTypes.Usage =>
+            [
+                new(SharedKinds.Vote, "Automatic counts of how often a lesson, skill, example or worker was used or helped"),
+            ],
             EnvelopeTypes.Feedback when payload.IsEmpty => [new(SharedKinds.Vote, "Receipt or withdrawal of encrypted feedback")],
             EnvelopeTypes.Feedback => [new(SharedKinds.Vote, "Encrypted feedback, which only the peer with the run can read")],
             EnvelopeTypes.Erasure => [new(SharedKinds.Retraction, "Erasure of an end user's runs, by a hash of the user's ID")],

@@ -21,14 +21,16 @@ public sealed class LessonOutcomes
     private const int MaxMeasuredPerSession = 16;
 
     private readonly OutcomeLog _log;
+    private readonly UsageLog _usage;
     private readonly LessonCatalog _catalog;
     private readonly IPeerDirectory _directory;
     private readonly RecallSearch _search;
     private readonly ErrorLog _errors;
 
-    internal LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors)
+    internal LessonOutcomes(OutcomeLog log, UsageLog usage, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors)
     {
         _log = log;
+        _usage = usage;
         _catalog = catalog;
         _directory = directory;
         _search = search;
@@ -44,28 +46,26 @@ public sealed class LessonOutcomes
     {
         if (Find(id, scope) is { } entry)
         {
-            _log.Record(Create(entry, OutcomeResult.Used, scope) with { Tokens = tokens });
+            _usage.Record(OutcomeKind.Lesson, entry.Id, GetAudience(entry, scope), tokens);
         }
     }
 
-    /// <summary>Records that a run without a session received lessons. They are counted at the next save, or when a person or a search reads lessons.</summary>
+    /// <summary>Records that a run without a session received lessons.</summary>
     public void RecordOpening(IReadOnlyList<SelectedLesson> lessons, ProjectScope scope)
     {
         if (lessons.Where(lesson => lesson.IsFromFeedback).ToList() is [var first, ..] conventions)
         {
-            var use = new Outcome(OutcomeKind.Conventions, Total, OutcomeResult.Used, GetAudience(first.Entry, scope));
-            _log.Defer(use with { Tokens = conventions.Sum(lesson => lesson.LineTokens) }, conventions.Count);
+            _usage.Record(OutcomeKind.Conventions, Total, GetAudience(first.Entry, scope), conventions.Sum(lesson => lesson.LineTokens), conventions.Count);
         }
 
         foreach (var lesson in lessons.Where(lesson => !lesson.IsFromFeedback))
         {
-            _log.Defer(Create(lesson.Entry, OutcomeResult.Used, scope) with { Tokens = lesson.Tokens });
+            _usage.Record(OutcomeKind.Lesson, lesson.Entry.Id, GetAudience(lesson.Entry, scope), lesson.Tokens);
         }
     }
 
     /// <summary>Records the tokens of a reflection's request.</summary>
-    public void RecordReflection(Audience audience, int tokens) =>
-        _log.Record(new Outcome(OutcomeKind.Reflection, Total, OutcomeResult.Used, audience) { Tokens = tokens });
+    public void RecordReflection(Audience audience, int tokens) => _usage.Record(OutcomeKind.Reflection, Total, audience, tokens);
 
     /// <summary>
     /// Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.
@@ -143,7 +143,14 @@ public sealed class LessonOutcomes
     }
 
     /// <summary>Returns the counts of a lesson that a scope may see.</summary>
-    public IEnumerable<DailyOutcomes> GetDays(LessonEntry entry, ProjectScope scope) => GetHistories(entry, scope).SelectMany(history => history.Days);
+    public IEnumerable<DailyOutcomes> GetCounts(LessonEntry entry, ProjectScope scope)
+    {
+        var audiences = entry.Lesson.GetAudiences();
+        var observed = _log.Find(OutcomeKind.Lesson, entry.Id).Where(history => IsVisible(history.Audience)).SelectMany(history => history.Days);
+        return observed.Append(_usage.GetTotal(OutcomeKind.Lesson, entry.Id, IsVisible));
+
+        bool IsVisible(Audience audience) => scope.Includes(audience) && OutcomeEvidence.Counts(audience, audiences);
+    }
 
     private static Audience GetAudience(LessonEntry entry, ProjectScope scope) =>
         entry.Lesson.GetAudiences().Find(audience => audience.CircleId is not null) ?? scope.Private;
@@ -164,10 +171,6 @@ public sealed class LessonOutcomes
             _log.Update(OutcomeKind.Lesson, entry.Id, audience, known => known.WithRecurrences(sessions));
         }
     }
-
-    private IEnumerable<OutcomeHistory> GetHistories(LessonEntry entry, ProjectScope scope) =>
-        _log.Find(OutcomeKind.Lesson, entry.Id)
-            .Where(history => scope.Includes(history.Audience) && OutcomeEvidence.Counts(history, entry.Lesson.GetAudiences()));
 
     private LessonEntry? Find(string id, ProjectScope scope)
     {

@@ -21,7 +21,7 @@ internal static class LessonEvidence
     public static LessonEffect Weigh(LessonInfo lesson, IEnumerable<OutcomeHistory> histories, IPeerDirectory directory, string self, DateOnly today)
     {
         var audiences = lesson.GetAudiences();
-        var byPerson = histories.Where(history => OutcomeEvidence.Counts(history, audiences)).GroupBy(history => GetPerson(history.Reporter));
+        var byPerson = histories.Where(history => OutcomeEvidence.Counts(history.Audience, audiences)).GroupBy(history => GetPerson(history.Reporter));
         var people = byPerson.Select(devices => Summarize([.. devices], devices.Key == GetPerson(self), today)).ToList();
         var repeated = people.Sum(person => person.Weight * person.Repeated);
         return new()

@@ -37,17 +37,11 @@ internal sealed class LessonCatalog
     /// <summary>The latest snapshots of the playbooks that have records.</summary>
     public IEnumerable<Playbook> Playbooks => _playbooks.Values;
 
-    /// <summary>Counts the deliveries that were deferred.</summary>
-    internal Action CountDeliveries { get; set; } = () => { };
-
     /// <summary>Waits until the catalog reflects all earlier writes and trust changes. Call this method before every read.</summary>
-    public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default)
-    {
-        CountDeliveries();
-        return Task.WhenAll(_updateLessons(), _updateRuns()).WaitAsync(cancellationToken);
-    }
+    public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default) =>
+        Task.WhenAll(_updateLessons(), _updateRuns()).WaitAsync(cancellationToken);
 
-    /// <summary>Waits until the lessons are current. The example runs and the counts of deliveries may still be outdated.</summary>
+    /// <summary>Waits until the lessons are current. The example runs may still be outdated.</summary>
     public Task WaitForLessonsAsync(CancellationToken cancellationToken) => _updateLessons().WaitAsync(cancellationToken);
 
     /// <summary>Returns the latest snapshot of a playbook, without a lock.</summary>

@@ -47,6 +47,6 @@ internal sealed record LessonEdit(IReadOnlyList<string> Ids, IReadOnlyList<Audie
             }
         }
 
-        return signed.Count == 0 ? new Publication(Task.FromResult(0)) : await records.PublishAsync(signed).ConfigureAwait(false);
+        return signed.Count == 0 ? new Publication() : await records.PublishAsync(signed).ConfigureAwait(false);
     }
 }

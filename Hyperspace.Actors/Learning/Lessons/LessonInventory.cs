@@ -21,7 +21,6 @@ public sealed class LessonInventory
     /// <summary>Returns the lessons of a task type, or of all task types if it is null.</summary>
     public async Task<List<LessonEntry>> ListAsync(ProjectScope scope, string? taskType, CancellationToken cancellationToken)
     {
-        _catalog.CountDeliveries();
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         return SelectLessons(_catalog.GetAll(taskType), scope);
     }
@@ -32,7 +31,6 @@ public sealed class LessonInventory
     /// <summary>Returns the lessons whose ID starts with a lowercase prefix.</summary>
     public async Task<List<LessonEntry>> FindAsync(ProjectScope scope, string idPrefix, CancellationToken cancellationToken)
     {
-        _catalog.CountDeliveries();
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         return SelectLessons(_catalog.Find(idPrefix), scope);
     }

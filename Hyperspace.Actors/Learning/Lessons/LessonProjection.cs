@@ -8,7 +8,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Extensions.Logging;
 
@@ -209,10 +208,10 @@ internal sealed class LessonProjection : IDisposable
                 _rules = rules;
             }
 
-            if (_weighed != (_outcomes.Version, _outcomes.Today))
+            if (_weighed != (_outcomes.LessonVersion, _outcomes.Today))
             {
-                _weighed = (_outcomes.Version, _outcomes.Today);
-                Change(() => _state.SetOutcomes(_outcomes.List(OutcomeKind.Lesson), _weighed.Day));
+                _weighed = (_outcomes.LessonVersion, _outcomes.Today);
+                Change(() => _state.SetOutcomes(_outcomes.ListLessons(), _weighed.Day));
             }
         }
     }

@@ -32,7 +32,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private readonly Dictionary<string, PlaybookRecord> _playbookRecords = [];
     private HashSet<string> _changed = [];
     private HashSet<string> _stalePlaybooks = [];
-    private ILookup<string, OutcomeHistory> _outcomes = Array.Empty<OutcomeHistory>().ToLookup(history => history.Subject);
+    private Dictionary<string, IReadOnlyList<OutcomeHistory>> _outcomes = [];
     private DateOnly _today;
 
     /// <summary>This peer's ID.</summary>
@@ -101,14 +101,12 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
     }
 
-    /// <summary>Sets the observed outcomes of all lessons, and the day on which they are weighed.</summary>
-    public void SetOutcomes(IEnumerable<OutcomeHistory> histories, DateOnly today)
+    /// <summary>Sets the observed outcomes by lesson ID, and the day on which they are weighed. A lesson whose list is the same object is unchanged.</summary>
+    public void SetOutcomes(Dictionary<string, IReadOnlyList<OutcomeHistory>> outcomes, DateOnly today)
     {
-        var next = histories.ToLookup(history => history.Subject);
-        var ids = next.Concat(_outcomes).Select(lesson => lesson.Key);
         var isNewDay = today != _today;
-        _changed.UnionWith(ids.Where(id => isNewDay || !next[id].SequenceEqual(_outcomes[id])));
-        _outcomes = next;
+        _changed.UnionWith(outcomes.Keys.Concat(_outcomes.Keys).Where(id => isNewDay || outcomes.GetValueOrDefault(id) != _outcomes.GetValueOrDefault(id)));
+        _outcomes = outcomes;
         _today = today;
     }
 
@@ -118,7 +116,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
         _policies = policies;
         _stalePlaybooks.UnionWith(_playbookRecords.Values.Select(record => record.Key.TaskType));
-        _changed.UnionWith(_outcomes.Select(lesson => lesson.Key));
+        _changed.UnionWith(_outcomes.Keys);
         foreach (var record in _records.Values)
         {
             // Most lessons have one plain report, on which the record store has already decided.
@@ -240,7 +238,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private LessonInfo Evaluate(List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
     {
         var lesson = Describe(reports).Lesson;
-        if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(lesson.Id))
+        if (votes.Count > 0 || corrections.Count > 0 || _outcomes.ContainsKey(lesson.Id))
         {
             var rated = ApplyCorrectionsAndRatings(lesson, reports, votes, corrections);
             lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), IsRestored(lesson));
@@ -394,7 +392,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var wrong = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Wrong > 0);
         var isOutvoted = wrong > helpful && !isRestored;
         var countedWrong = isRestored ? 0 : wrong;
-        var observed = LessonEvidence.Weigh(lesson, _outcomes[lesson.Id], directory, self, _today);
+        var observed = LessonEvidence.Weigh(lesson, _outcomes.GetValueOrDefault(lesson.Id, []), directory, self, _today);
         return lesson with
         {
             Helpful = lesson.Helpful + helpful,

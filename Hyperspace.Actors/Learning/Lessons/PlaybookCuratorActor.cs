@@ -295,9 +295,12 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         }
 
         // A repeated request signs nothing, so the members are asked to confirm the stored records.
-        var confirmations = edit.Written.Any(write => write.Audience == circle)
-            ? publication.Confirmations
-            : Records.SendToCircleAsync(circle.CircleId!, [.. edit.Ids.SelectMany(Records.FindBySlot).Where(record => record.Audience == circle)]);
+        if (!edit.Written.Any(write => write.Audience == circle))
+        {
+            publication = Records.Send(edit.Ids.SelectMany(Records.FindBySlot).Where(record => record.Audience == circle));
+        }
+
+        var confirmations = publication.WaitAsync(needed: 1);
         await ((Task)confirmations).WaitAsync(CatalogLimits.MaxConfirmationWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !confirmations.IsCompleted || await confirmations.ConfigureAwait(false) == 0;
     }

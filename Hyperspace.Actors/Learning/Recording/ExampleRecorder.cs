@@ -99,8 +99,9 @@ internal sealed class ExampleRecorder(
 
     private async Task<bool> IsConfirmedAsync(Publication publication)
     {
-        await ((Task)publication.Confirmations).WaitAsync(ConfirmationTimeout, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return publication.Confirmations.IsCompleted && await publication.Confirmations.ConfigureAwait(false) > 0;
+        var confirmations = publication.WaitAsync(needed: 1);
+        await ((Task)confirmations).WaitAsync(ConfirmationTimeout, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return confirmations.IsCompleted && await confirmations.ConfigureAwait(false) > 0;
     }
 
     private async Task<Refusal?> ValidateAsync(TrajectoryCommands.Record command, Trajectory run)

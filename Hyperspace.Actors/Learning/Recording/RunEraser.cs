@@ -97,7 +97,8 @@ public sealed class RunEraser
                 return refusal with { Message = $"This peer erased its runs, but could not ask the other members. {refusal.Message}" };
             }
 
-            var confirmations = await Task.WhenAll(published.Take(circles.Count).Select(reply => reply.Value!.Confirmations)).ConfigureAwait(false);
+            var confirming = published.Take(circles.Count).Select(reply => reply.Value!.WaitAsync(Publication.AllMembers));
+            var confirmations = await Task.WhenAll(confirming).ConfigureAwait(false);
             return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = confirmations.Contains(0) };
         });
 
@@ -119,7 +120,15 @@ public sealed class RunEraser
 
             Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
             var erased = await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
-            return erased.IsRefused ? erased : erased.Value with { Circles = shared };
+            if (erased.IsRefused || shared is not [{ CircleId: not null } circle])
+            {
+                return erased.IsRefused ? erased : erased.Value with { Circles = shared };
+            }
+
+            // The erasure has published the copy's tombstone, but only sending it here yields the members' confirmations.
+            var tombstones = _records.FindBySlot(runId).Where(record => record.Type == EnvelopeTypes.Tombstone && record.Audience == circle);
+            var confirmations = await _records.Send(tombstones).WaitAsync(Publication.AllMembers).ConfigureAwait(false);
+            return erased.Value with { Circles = shared, IsWaiting = confirmations == 0 };
         });
 
     /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>

@@ -99,7 +99,7 @@ internal sealed class CirclesActor : JournaledActor
             var withheld = _services.Store.ListText(circle.Id, RecordStatus.Withheld).CountBy(row => row.Author);
             return view with
             {
-                Records = _services.Records.CountRecords(circle.Id),
+                Records = _services.Records.GetItems(circle.Id).Count,
                 Problems = [.. view.Problems, .. _services.Health.Explain(circle, withheld), .. _services.SyncHealth.GetProblems(circle)],
             };
         }
@@ -142,11 +142,14 @@ internal sealed class CirclesActor : JournaledActor
         // A dry run finds the circle. The decision is repeated once the list of accepted records is published.
         var circle = State.Leave(name, accepted: "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
         List<string> writable = circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [];
-        RunThenContinue(
-            writable,
-            id => _services.Moderation.ListAcceptedAsync(id, _state.Self),
-            lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList)
-        );
+        RunThenContinue(writable, ListOwnRecordsAsync, lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList));
+
+        // The circle accepts only the listed records, so the remaining counts go first.
+        async Task<Reply<string>> ListOwnRecordsAsync(string circleId)
+        {
+            await _services.Usage.PublishAsync().ConfigureAwait(false);
+            return await _services.Moderation.ListAcceptedAsync(circleId, _state.Self).ConfigureAwait(false);
+        }
     }
 
     private void Forget(string circleId)
@@ -198,7 +201,7 @@ internal sealed class CirclesActor : JournaledActor
         Execute(State.Invite(invite, key, _signer), (IActorRef replyTo) =>
         {
             var issuing = _state.FindByName(invite.Name)!;
-            AnnounceToMembersAsync(issuing).PipeTo(replyTo, success: informed => _services.Joins.CreateTicket(issuing, secret, informed));
+            AnnounceTicketAsync(issuing).PipeTo(replyTo, success: informed => _services.Joins.CreateTicket(issuing, secret, informed));
         });
     }
 
@@ -367,20 +370,27 @@ internal sealed class CirclesActor : JournaledActor
         Execute(decision, (IActorRef replyTo) =>
         {
             var reply = createReply();
-            var announcing = circle is null ? Task.CompletedTask : AnnounceToMembersAsync(circle);
+            var announcing = Task.WhenAll(circle is null ? [] : AnnounceToMembers(circle).Values);
             Task.WhenAll(announcing, _services.Exchange.WaitForViewsAsync(), PeerCluster.WaitUntilAppliedAsync(Context.System))
                 .PipeTo(replyTo, success: () => reply);
         });
     }
 
-    /// <summary>Sends the log to the connected members, and returns the IDs of those that received it.</summary>
-    private async Task<IEnumerable<string>> AnnounceToMembersAsync(LocalCircle circle)
+    /// <summary>Returns the IDs of the members that have received a new ticket in time. The ticket itself carries its log entry to the others.</summary>
+    private async Task<IEnumerable<string>> AnnounceTicketAsync(LocalCircle circle)
+    {
+        var announcements = AnnounceToMembers(circle);
+        Task all = Task.WhenAll(announcements.Values);
+        await all.WaitAsync(CircleLimits.MaxTicketWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return [.. announcements.Where(member => member.Value is { IsCompletedSuccessfully: true, Result: true }).Select(member => member.Key)];
+    }
+
+    /// <summary>Sends the log to the connected members. Returns whether each has received it, by its ID.</summary>
+    private Dictionary<string, Task<bool>> AnnounceToMembers(LocalCircle circle)
     {
         var connected = _services.Network.ConnectedPeers.Union(_services.Network.LimitedPeers);
-        var members = connected.Where(peer => _services.Circles.IsMember(circle, peer.ToString())).ToList();
-        var announcements = members.Select(async peer => (Peer: peer, IsInformed: await AnnounceAsync(circle.Id, peer).ConfigureAwait(false)));
-        var results = await Task.WhenAll(announcements).ConfigureAwait(false);
-        return results.Where(result => result.IsInformed).Select(result => result.Peer.ToString());
+        var members = connected.Where(peer => _services.Circles.IsMember(circle, peer.ToString()));
+        return members.ToDictionary(peer => peer.ToString(), peer => AnnounceAsync(circle.Id, peer));
     }
 
     private async Task<bool> AnnounceAsync(string circleId, PeerId member)

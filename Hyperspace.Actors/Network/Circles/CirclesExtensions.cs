@@ -38,7 +38,10 @@ public static class CirclesExtensions
             .AddSingleton<SyncTimes>()
             .AddSingleton<SyncHealth>()
             .AddSingleton<CircleHealth>()
+            .AddSingleton<CircleRpc>()
             .AddSingleton<CircleRecords>()
+            .AddSingleton<CirclePusher>()
+            .AddSingleton<CirclePuller>()
             .AddSingleton(s => new RepositoryLists(
                 s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
                 s.GetRequiredService<RecordExchange>(),
@@ -70,7 +73,8 @@ public static class CirclesExtensions
                     services.Exchange.Subscribe([EnvelopeTypes.MemberProfile], (changes, _) => UpdateProfiles(services.Circles, changes.Added));
                     services.Exchange.Subscribe([EnvelopeTypes.Ruling], (_, ct) => Task.Run(() => services.Circles.UpdateTakedowns(services.Store), ct));
                     await resolver.GetService<RepositoryLists>().StartAsync().ConfigureAwait(false);
-                    services.Exchange.SendToCircleAsync = services.Records.SendAsync;
+                    services.Exchange.SendToCircle = services.Pusher.Send;
+                    services.Usage.Start();
                     services.Membership.Serve();
                     services.Joins.Serve();
                     services.Records.Serve();
@@ -79,10 +83,11 @@ public static class CirclesExtensions
                     system.StartChild(Component.Circles, Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
                     CoordinatedShutdown
                         .Get(system)
-                        .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>
+                        .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", async () =>
                         {
+                            await services.Usage.PublishAsync().ConfigureAwait(false);
                             services.Exchange.Dispose();
-                            return Task.FromResult(Akka.Done.Instance);
+                            return Akka.Done.Instance;
                         });
                 }
             );

@@ -59,7 +59,7 @@ public sealed class CircleModeration
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
-        PublishAsync(circleId, SignApprovals(circleId, ids, isUnread: false));
+        PublishAsync(circleId, SignApprovals(circleId, ids, isUnread: false), confirmations: 1);
 
     /// <summary>Approves the text that agents receive now. Call this method before turning review on.</summary>
     public Task<Reply<Publication>> ApproveCurrentAsync(string circleId) => PublishAsync(circleId, SignCurrent(circleId));
@@ -158,7 +158,12 @@ public sealed class CircleModeration
     /// <summary>Returns whether this peer is an admin of a circle.</summary>
     public bool IsAdmin(string circleId) => _store.GetPolicy(circleId).Authors is { } authors && authors.Admins.Contains(_self);
 
-    private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions, bool needsAdmin = true)
+    private async Task<Reply<Publication>> PublishAsync(
+        string circleId,
+        IReadOnlyList<SignedEnvelope> decisions,
+        bool needsAdmin = true,
+        int confirmations = Publication.AllMembers
+    )
     {
         if (needsAdmin && !IsAdmin(circleId))
         {
@@ -171,7 +176,7 @@ public sealed class CircleModeration
         var reply = await _records.PublishAsync(decisions).ConfigureAwait(false);
         if (!reply.IsRefused)
         {
-            await Task.WhenAll(reply.Value.Confirmations, _records.WaitForViewsAsync()).ConfigureAwait(false);
+            await Task.WhenAll(reply.Value.WaitAsync(confirmations), _records.WaitForViewsAsync()).ConfigureAwait(false);
         }
 
         return reply;

@@ -23,8 +23,8 @@ public readonly record struct OutcomeEvidence(double Successes, double Failures,
 
     private bool IsAgainst => Failures >= FailuresPerSuccess * Successes;
 
-    /// <summary>Returns whether a history counts for a subject: it is this peer's own, or comes from one of the subject's audiences.</summary>
-    public static bool Counts(OutcomeHistory history, IReadOnlyList<Audience> audiences) => history.Audience.IsPrivate || audiences.Contains(history.Audience);
+    /// <summary>Returns whether the counts of an audience apply to a subject: they are this peer's own, or come from one of the subject's audiences.</summary>
+    public static bool Counts(Audience audience, IReadOnlyList<Audience> audiences) => audience.IsPrivate || audiences.Contains(audience);
 
     /// <summary>Weighs the outcomes of a subject. A person's linked devices count as one.</summary>
     /// <param name="histories">The subject's histories.</param>
@@ -42,7 +42,7 @@ public readonly record struct OutcomeEvidence(double Successes, double Failures,
         bool isRestored
     )
     {
-        var people = histories.Where(history => Counts(history, audiences)).ToLookup(history => GetPerson(history.Reporter));
+        var people = histories.Where(history => Counts(history.Audience, audiences)).ToLookup(history => GetPerson(history.Reporter));
         var all = people.Select(devices => WeighPerson(devices, today).Cap()).ToList();
         var against = all.Where(person => person.IsAgainst).Sum(person => person.Failures);
         var inFavor = all.Where(person => !person.IsAgainst).Sum(person => person.Successes);

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The number of outcomes with one result on one UTC day, and the tokens that they cost. The day comes from the reporter's clock.</summary>
-public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, int Count, int Tokens);
+public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, long Count, long Tokens);
 
 /// <summary>One peer's outcomes of one subject, for one audience. This type is immutable.</summary>
 public sealed class OutcomeHistory
@@ -17,6 +17,11 @@ public sealed class OutcomeHistory
     private const int RetainedRatings = RecordLimits.MaxOccasions / 4;
     private const int MaxCount = 1_000_000;
     private const int MaxTotal = 2_000_000_000;
+    private const double DecayPerOutcome = 0.95;
+    private const double HalfLifeDays = 14;
+
+    // One member's new outcome changes one history, but all histories of its subject are weighed again.
+    private Weighing? _weighing;
 
     internal OutcomeHistory(string reporter, Audience audience, OutcomeCounts wire)
     {
@@ -58,7 +63,24 @@ public sealed class OutcomeHistory
     internal string Slot => "outcomes/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Wire.Kind} {Subject}")), 0, 16);
 
     /// <summary>Returns the number of outcomes that have a result.</summary>
-    public int Count(OutcomeResult result) => Days.Where(day => day.Result == result).Sum(day => day.Count);
+    public int Count(OutcomeResult result) => Wire.Counts.Where(count => count.Result == (int)result).Sum(count => count.Times);
+
+    /// <summary>Returns the weighted sum of the latest scores, and their total weight. Recent scores weigh more.</summary>
+    internal (double Sum, double Weight) Weigh(DateOnly today, bool countsErrors)
+    {
+        var known = _weighing;
+        if (known is null || (known.Day, known.CountsErrors) != (today, countsErrors))
+        {
+            var scores = (countsErrors ? Latest : Judgements).Index().Where(one => one.Item.Score is not null).ToList();
+            var weights = scores.ConvertAll(one =>
+                Math.Pow(DecayPerOutcome, one.Index) * Math.Pow(0.5, Math.Abs(today.DayNumber - one.Item.Day.DayNumber) / HalfLifeDays)
+            );
+            known = new(today, countsErrors, Sum: scores.Zip(weights, (one, weight) => one.Item.Score!.Value * weight).Sum(), weights.Sum());
+            _weighing = known;
+        }
+
+        return (known.Sum, known.Weight);
+    }
 
     /// <summary>Parses a verified record. Returns null if it is invalid. The slot is checked, so that an author has one history for each subject.</summary>
     internal static OutcomeHistory? Read(SignedEnvelope record)
@@ -97,11 +119,11 @@ public sealed class OutcomeHistory
             );
     }
 
-    /// <summary>Returns the history with an outcome added. If it occurred several times, its tokens are their total.</summary>
-    internal OutcomeHistory With(Outcome outcome, DateOnly today, int repeats = 1) => With(outcome, today, FindEarlier(outcome), repeats);
+    /// <summary>Returns the history with an outcome added.</summary>
+    internal OutcomeHistory With(Outcome outcome, DateOnly today) => With(outcome, today, FindEarlier(outcome));
 
     /// <summary>Returns the history with an outcome in place of an earlier one. Returns the same history if that one takes precedence.</summary>
-    internal OutcomeHistory With(Outcome outcome, DateOnly today, OutcomeCounts.Types.Occasion? earlier, int repeats = 1)
+    internal OutcomeHistory With(Outcome outcome, DateOnly today, OutcomeCounts.Types.Occasion? earlier)
     {
         var day = today.DayNumber;
         var result = (int)outcome.Result;
@@ -118,13 +140,13 @@ public sealed class OutcomeHistory
             {
                 occasion.Id = earlier.Id;
                 latest.Remove(earlier);
-                Add((earlier.Day, earlier.Result), times: -1, tokens: 0);
+                Add((earlier.Day, earlier.Result), times: -1);
             }
 
             latest.Add(occasion);
         }
 
-        Add((day, result), repeats, outcome.Tokens);
+        Add((day, result), times: 1);
         var recent = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays);
         var days = recent.Distinct().Order().Take(RecordLimits.OutcomeDays);
         var next = new OutcomeCounts
@@ -140,12 +162,11 @@ public sealed class OutcomeHistory
         next.Latest.AddRange(Trim(latest));
         return new OutcomeHistory(Reporter, Audience, next);
 
-        void Add((int Day, int Result) key, int times, int tokens)
+        void Add((int Day, int Result) key, int times)
         {
             var count = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
             counts[key] = count;
             count.Times = (int)Math.Clamp((long)count.Times + times, 0, GetMaxTimes(Wire));
-            count.Tokens = (int)Math.Clamp((long)count.Tokens + tokens, 0, MaxTotal);
         }
     }
 
@@ -241,4 +262,6 @@ public sealed class OutcomeHistory
     private static int GetMaxTimes(OutcomeCounts wire) => wire.Kind == (int)OutcomeKind.Conventions ? MaxTotal : MaxCount;
 
     private static bool IsDay(int day) => day >= 0 && day <= DateOnly.MaxValue.DayNumber;
+
+    private sealed record Weighing(DateOnly Day, bool CountsErrors, double Sum, double Weight);
 }

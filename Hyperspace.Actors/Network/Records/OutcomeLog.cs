@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -13,13 +13,11 @@ namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
 /// Counts this peer's outcomes, and is the view of its circles' counts. Each peer signs one record for each subject and audience. Counts are never public:
-/// those for the public, or for a circle that this peer cannot write to, stay private. This type is thread-safe, and reads never wait.
+/// those for the public, or for a circle that this peer cannot write to, stay private. Mere showings are in the <see cref="UsageLog"/>.
+/// This type is thread-safe, and reads never wait.
 /// </summary>
 public sealed partial class OutcomeLog : IDisposable
 {
-    private const double DecayPerOutcome = 0.95;
-    private const double HalfLifeDays = 14;
-
     // A few local outcomes outweigh any one member.
     private const double MaxWeightPerMember = 3;
 
@@ -33,10 +31,12 @@ public sealed partial class OutcomeLog : IDisposable
     private readonly RecordFeed _feed;
     private readonly ITimer _timer;
     private readonly ConcurrentDictionary<(OutcomeKind Kind, string Subject), ImmutableList<OutcomeHistory>> _subjects = [];
+
+    // Each context weighs all its candidates, and few of them have changed since the last. An entry lasts as long as its list of histories.
+    private readonly ConditionalWeakTable<IReadOnlyList<OutcomeHistory>, Weighing> _weighings = [];
     private readonly Dictionary<string, OrderedDictionary<string, OutcomeHistory>> _recordsByReporter = [];
     private readonly Dictionary<(string Slot, Audience Audience), OutcomeHistory> _unsaved = [];
-    private readonly Dictionary<(OutcomeKind Kind, string Lesson, Audience Audience), DeferredUses> _deferred = [];
-    private long _version;
+    private long _lessonVersion;
 
     internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
     {
@@ -54,8 +54,8 @@ public sealed partial class OutcomeLog : IDisposable
     /// <summary>This peer's ID.</summary>
     public string Self { get; }
 
-    /// <summary>A counter that increases with every change. Use it to invalidate cached values.</summary>
-    public long Version => Volatile.Read(ref _version);
+    /// <summary>A counter that increases with every change of a lesson's histories.</summary>
+    public long LessonVersion => Volatile.Read(ref _lessonVersion);
 
     /// <summary>The current UTC day.</summary>
     public DateOnly Today => DateOnly.FromDateTime(_time.GetUtcNow().UtcDateTime);
@@ -66,30 +66,43 @@ public sealed partial class OutcomeLog : IDisposable
     /// <summary>Returns the histories of all subjects of a kind, in no particular order.</summary>
     public IEnumerable<OutcomeHistory> List(OutcomeKind kind) => _subjects.Where(subject => subject.Key.Kind == kind).SelectMany(subject => subject.Value);
 
+    /// <summary>Returns the histories of each lesson, by its ID. A lesson's list is the same object until one of its histories changes.</summary>
+    public Dictionary<string, IReadOnlyList<OutcomeHistory>> ListLessons() =>
+        _subjects
+            .Where(subject => subject.Key.Kind == OutcomeKind.Lesson)
+            .ToDictionary(lesson => lesson.Key.Subject, IReadOnlyList<OutcomeHistory> (lesson) => lesson.Value);
+
     /// <summary>Returns the histories that count for a subject. Another peer cannot judge what it owns.</summary>
     public IEnumerable<OutcomeHistory> FindCounted(OutcomeKind kind, string subject, string owner) =>
-        Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner);
+        Find(kind, subject).Where(history => Counts(history, owner));
 
     /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more.</summary>
     public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner, bool countsErrors = true)
     {
-        var sum = 0.0;
-        var count = 0.0;
-        var today = Today.DayNumber;
-        foreach (var reporter in FindCounted(kind, subject, owner).GroupBy(history => history.Reporter))
+        var histories = Find(kind, subject);
+        if (histories.Count == 0)
         {
-            var scores = reporter
-                .SelectMany(history => (countsErrors ? history.Latest : history.Judgements).Index())
-                .Where(one => one.Item.Score is not null)
-                .ToList();
-            var weights = scores.ConvertAll(one =>
-                Math.Pow(DecayPerOutcome, one.Index) * Math.Pow(0.5, Math.Abs(today - one.Item.Day.DayNumber) / HalfLifeDays)
-            );
-            var share = reporter.Key == Self ? 1 : Math.Min(1, MaxWeightPerMember / weights.Sum());
-            sum += share * scores.Zip(weights, (one, weight) => one.Item.Score!.Value * weight).Sum();
-            count += share * weights.Sum();
+            return default;
         }
 
+        var terms = (Day: Today, owner, countsErrors);
+        if (_weighings.TryGetValue(histories, out var known) && known.Terms == terms)
+        {
+            return known.Result;
+        }
+
+        var sum = 0.0;
+        var count = 0.0;
+        foreach (var reporter in histories.Where(history => Counts(history, owner)).GroupBy(history => history.Reporter))
+        {
+            var weighed = reporter.Select(history => history.Weigh(terms.Day, countsErrors)).ToList();
+            var weight = weighed.Sum(one => one.Weight);
+            var share = reporter.Key == Self ? 1 : Math.Min(1, MaxWeightPerMember / weight);
+            sum += share * weighed.Sum(one => one.Sum);
+            count += share * weight;
+        }
+
+        _weighings.AddOrUpdate(histories, new(terms, (sum, count)));
         return (sum, count);
     }
 
@@ -111,44 +124,13 @@ public sealed partial class OutcomeLog : IDisposable
         _feed.Dispose();
     }
 
-    /// <summary>
-    /// Notes a delivery of a lesson, which <see cref="CountDeferred"/> counts by the next save. Each count copies the lesson's histories and changes its
-    /// views, which would be most of the cost of a request for lessons.
-    /// </summary>
-    /// <param name="use">The lesson's outcome.</param>
-    /// <param name="times">The number of lessons for which the outcome stands.</param>
-    internal void Defer(Outcome use, int times = 1)
-    {
-        lock (_gate)
-        {
-            ScheduleSave();
-            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Kind, use.Subject, use.Audience), out _);
-            uses ??= new();
-            uses.Times += times;
-            uses.Tokens += use.Tokens;
-        }
-    }
-
-    /// <summary>Counts the deliveries of <see cref="Defer"/>.</summary>
-    internal void CountDeferred()
-    {
-        lock (_gate)
-        {
-            foreach (var ((kind, lesson, audience), uses) in _deferred)
-            {
-                var use = new Outcome(kind, lesson, OutcomeResult.Used, audience) { Tokens = uses.Tokens };
-                Update(kind, lesson, audience, known => known.With(use, Today, uses.Times));
-            }
-
-            _deferred.Clear();
-        }
-    }
+    private bool Counts(OutcomeHistory history, string owner) => history.Reporter == Self || history.Reporter != owner;
 
     private void SaveInBackground() => SaveAsync().LogFailure(_logger, "save the outcomes of lessons");
 
     private void ScheduleSave()
     {
-        if (_unsaved.Count == 0 && _deferred.Count == 0)
+        if (_unsaved.Count == 0)
         {
             _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
         }
@@ -219,7 +201,6 @@ public sealed partial class OutcomeLog : IDisposable
 
     private async Task<Refusal?> PublishAsync()
     {
-        CountDeferred();
         var batches = _unsaved.Values.GroupBy(history => history.Audience).ToList();
         _unsaved.Clear();
         var refusals = await Task.WhenAll(batches.Select(batch => PublishBatchAsync([.. batch]))).ConfigureAwait(false);
@@ -335,7 +316,7 @@ public sealed partial class OutcomeLog : IDisposable
             _subjects.TryRemove(key, out _);
         }
 
-        Interlocked.Increment(ref _version);
+        Interlocked.Add(ref _lessonVersion, history.Kind == OutcomeKind.Lesson ? 1 : 0);
     }
 
     private OutcomeHistory? FindSame(OutcomeHistory history) => Find(history.Kind, history.Subject).FirstOrDefault(other => IsSame(history, other));
@@ -358,10 +339,5 @@ public sealed partial class OutcomeLog : IDisposable
     [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "Failed to save outcome counts. {Reason}")]
     private static partial void LogFailed(ILogger logger, string reason);
 
-    private sealed class DeferredUses
-    {
-        public int Times { get; set; }
-
-        public int Tokens { get; set; }
-    }
+    private sealed record Weighing((DateOnly Day, string Owner, bool CountsErrors) Terms, (double Sum, double Count) Result);
 }

@@ -8,10 +8,6 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Records;
 
-/// <summary>Confirms that records are stored on this peer. They reach their audience without any further call, even after a restart.</summary>
-/// <param name="Confirmations">The number of other members that have confirmed storing all the records. 0 means waiting. The task never fails.</param>
-public sealed record Publication(Task<int> Confirmations);
-
 /// <summary>
 /// The one way in which features write and receive signed records. A feature publishes a record, and builds its view from a subscription; it stores and
 /// sends no record itself. Available only in the peer's leader process. This type is thread-safe.
@@ -38,8 +34,8 @@ internal sealed partial class RecordExchange : IDisposable
     /// <summary>Raised for each record that this peer has published, once it is stored.</summary>
     public event Action<SignedEnvelope>? Published;
 
-    /// <summary>Sends records to the connected members of a circle, and returns the number of members that confirmed them.</summary>
-    public Func<string, IReadOnlyList<SignedEnvelope>, Task<int>> SendToCircleAsync { get; set; } = (_, _) => Task.FromResult(0);
+    /// <summary>Queues stored records for the connected members of a circle, and returns each member's confirmation.</summary>
+    public Func<string, IReadOnlyList<SignedEnvelope>, IReadOnlyList<Task<bool>>> SendToCircle { private get; set; } = (_, _) => [];
 
     /// <summary>
     /// Signs a record. It replaces this peer's earlier record of any type that has the same audience and slot, even if the clock was set back since. A record
@@ -54,6 +50,10 @@ internal sealed partial class RecordExchange : IDisposable
         time = earlier.Where(version => !audience.IsPublic || !version.IsInFuture(_time.GetUtcNow())).Append(time).Max();
         return SignedEnvelope.Seal(_keys, type, payload, time, lifetime, audience, slot);
     }
+
+    /// <summary>Signs a record with an earlier time, so that it replaces only the versions from before that time.</summary>
+    public SignedEnvelope SignAsOf(HybridTime time, string type, ReadOnlyMemory<byte> payload, Audience audience, string slot, TimeSpan lifetime) =>
+        SignedEnvelope.Seal(_keys, type, payload, time, lifetime, audience, slot);
 
     /// <summary>
     /// Stores this peer's records in one transaction, and sends them to their audiences. The call is refused, and nothing is stored, if the disk or the quota
@@ -79,7 +79,14 @@ internal sealed partial class RecordExchange : IDisposable
         }
 
         added.ForEach(record => Published?.Invoke(record));
-        return new Publication(SendAsync(added));
+        return Send(added);
+    }
+
+    /// <summary>Sends stored records to the connected members of their circles. <see cref="PublishAsync"/> does this for new records.</summary>
+    public Publication Send(IEnumerable<SignedEnvelope> records)
+    {
+        var circles = records.GroupBy(record => record.Audience.CircleId).Where(circle => circle.Key is not null);
+        return new Publication([.. circles.Select(circle => SendToCircle(circle.Key!, [.. circle]))]);
     }
 
     /// <summary>Returns the policy of an audience, or null if it is no circle.</summary>
@@ -150,13 +157,6 @@ internal sealed partial class RecordExchange : IDisposable
 
     /// <summary>Stops the delivery to all views.</summary>
     public void Dispose() => _feeds.ForEach(feed => feed.Dispose());
-
-    private async Task<int> SendAsync(List<SignedEnvelope> records)
-    {
-        var circles = records.GroupBy(record => record.Audience.CircleId).Where(circle => circle.Key is not null);
-        var confirmations = await Task.WhenAll(circles.Select(circle => SendToCircleAsync(circle.Key!, [.. circle]))).ConfigureAwait(false);
-        return confirmations.DefaultIfEmpty().Min();
-    }
 
     private Refusal Explain(RecordHeader rejected)
     {

@@ -23,6 +23,15 @@ internal static class RecordLimits
     /// <summary>The maximum number of one peer's subjects whose outcomes are in memory. Those without recent outcomes stay on disk only.</summary>
     public const int MaxOutcomeSubjects = 8_192;
 
+    /// <summary>The number of usage counts at which a peer publishes them before the day ends. There is one count for each subject, audience and day.</summary>
+    public const int DraftUsageCounts = 4_096;
+
+    /// <summary>The maximum number of usage counts that a peer holds while it cannot write them.</summary>
+    public const int MaxDraftUsageCounts = 16_384;
+
+    /// <summary>The maximum number of one peer's usage counts in memory. Its further records stay on disk only, and are not counted.</summary>
+    public const int MaxUsageCountsPerAuthor = 524_288;
+
     /// <summary>The maximum length of an outcome's subject, in characters.</summary>
     public const int MaxOutcomeSubjectLength = 256;
 

@@ -21,7 +21,7 @@ internal sealed class RecordCommit
     /// <summary>The records that the circle's policy or the author's quota excludes.</summary>
     public List<RecordHeader> Rejected { get; } = [];
 
-    /// <summary>The records that were skipped, because their slot holds the same or a later version.</summary>
+    /// <summary>The records that were skipped, because they have expired, or their slot holds the same or a later version.</summary>
     public List<RecordHeader> Outdated { get; } = [];
 
     /// <summary>The IDs of the circles whose members may hold records that this peer excluded or lost before, and needs now.</summary>
@@ -108,8 +108,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         return WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced));
     }
 
-    /// <summary>Stores verified records from a member. A record is skipped if its slot holds a later version.</summary>
-    public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
+    /// <summary>Stores verified records from a member. A record is skipped if its slot holds a later version. Lists and rulings are flushed to disk.</summary>
+    public RecordCommit Import(IReadOnlyList<SignedEnvelope> records)
+    {
+        // A member that leaves sends its list only until one member has it. Without the list, no peer accepts that member's records again.
+        var isSynced = records.Any(record => CirclePolicy.ControlTypes.Contains(record.Type));
+        return WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: false), isSynced: isSynced));
+    }
 
     /// <summary>Waits until PostgreSQL has the committed records, if the peer uses it.</summary>
     public Task FlushAsync() => _database.FlushAsync();
@@ -155,20 +160,21 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         );
     }
 
-    /// <summary>Deletes the records that have expired, and reports the feedback among them that never reached its run.</summary>
+    /// <summary>
+    /// Deletes the records that expired before the current hour, and reports the feedback among them that never reached its run. All members thus delete the
+    /// same records, and their sets stay equal.
+    /// </summary>
     public void Prune()
     {
+        var hourMs = NowMs - (NowMs % TimeSpan.MillisecondsPerHour);
         var hasLostFeedback = false;
         WithFile(file =>
             Commit(commit =>
             {
                 const string Expired = $"WHERE expires_ms <= $0 AND (expires_ms <= $1 OR author <> $2 OR type <> '{EnvelopeTypes.Memory}')";
-                var expired = file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self);
+                var expired = file.Headers(Expired, hourMs, hourMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self);
                 hasLostFeedback = expired.Exists(file.IsUndelivered);
                 expired.ForEach(header => Delete(header, commit));
-
-                // This peer's clock may be wrong, so text that the members still hold must be able to return.
-                commit.Revised.UnionWith(commit.Deleted.Where(header => CirclePolicy.TextTypes.Contains(header.Type)).Select(header => header.CircleId));
             })
         );
         if (hasLostFeedback)
@@ -191,9 +197,12 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Returns a circle's record if members may receive it, or null.</summary>
     public SignedEnvelope? FindServed(string circleId, byte[] id) => Select($"WHERE id = $0 AND circle = $1 AND {IsServed}", id, circleId).FirstOrDefault();
 
-    /// <summary>Returns the IDs of the records that a circle's members may receive.</summary>
-    public List<byte[]> GetServedIds(string circleId) =>
-        WithFile(file => file.Query($"SELECT id FROM records WHERE circle = $0 AND {IsServed} ORDER BY id", row => row.GetFieldValue<byte[]>(0), circleId));
+    /// <summary>Returns the types, signing times and IDs of the records that a circle's members may receive.</summary>
+    public List<(string Type, ulong WallMs, byte[] Id)> ListServed(string circleId)
+    {
+        const string Served = $"SELECT DISTINCT type, wall_ms, id FROM records WHERE circle = $0 AND {IsServed}";
+        return WithFile(file => file.Query(Served, row => (row.GetString(0), (ulong)row.GetInt64(1), row.GetFieldValue<byte[]>(2)), circleId));
+    }
 
     /// <summary>Returns the headers of the records that have a slot, whatever their status.</summary>
     public List<RecordHeader> ListSlot(string slot) => WithFile(file => file.Headers("WHERE slot = $0", slot));
@@ -320,13 +329,14 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             throw;
         }
 
+        // The erasure can fail, and the subscribers must learn of the commit in any case.
+        Committed?.Invoke(commit);
         if (commit.DeletesText)
         {
             File.Connection.TruncateLog(0);
             _database.Erase();
         }
 
-        Committed?.Invoke(commit);
         return commit;
     }
 
@@ -394,9 +404,14 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
     private void Put(IReadOnlyList<SignedEnvelope> records, RecordCommit commit, bool isOwnWrite)
     {
-        foreach (var record in records.Where(record => !HasExpired(record)))
+        foreach (var record in records)
         {
             var header = CreateHeader(record);
+            if (HasExpired(record))
+            {
+                commit.Outdated.Add(header);
+                continue;
+            }
 
             // A deletion is kept for a circle that excludes this peer now, and reaches the circle if the peer returns.
             var isClosed = header.Status == RecordStatus.Private || _circles?.GetValueOrDefault(header.CircleId) is { IsFrozen: true };

@@ -82,6 +82,7 @@ internal static class RecordTable
                 or EnvelopeTypes.MemoryCursors
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.Outcomes
+                or EnvelopeTypes.Usage
                 or EnvelopeTypes.Feedback
                 or EnvelopeTypes.Holdout
                 or EnvelopeTypes.Rating

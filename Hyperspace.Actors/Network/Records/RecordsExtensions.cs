@@ -23,7 +23,7 @@ public static partial class RecordsExtensions
             new DataFile(ExposureLog.VersionFileName)
         );
 
-    /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/>, <see cref="OutcomeLog"/> and <see cref="CircleModeration"/>.</summary>
+    /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/>, and the logs and services that are built on them.</summary>
     public static IServiceCollection AddRecords(this IServiceCollection services) =>
         services
             .AddSingleton(CreateStore)
@@ -41,6 +41,11 @@ public static partial class RecordsExtensions
                 s.GetRequiredService<RecordExchange>(),
                 s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<ILogger<OutcomeLog>>()
+            ))
+            .AddSingleton(s => new UsageLog(
+                s.GetRequiredService<RecordExchange>(),
+                s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<ILogger<UsageLog>>()
             ))
             .AddSingleton(s => new CircleModeration(
                 s.GetRequiredService<PeerIdentity>().PeerId.ToString(),

@@ -1,209 +1,169 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>
-/// The state machine that finds and requests the records that a neighbor has and this peer lacks. The two peers compare fingerprints of id ranges. A range
-/// consists of all record ids with a common prefix. If the fingerprints match, the range is skipped. Otherwise it is split into smaller ranges by extending the
-/// prefix by one byte. The sync ends when all missing records have been requested or a limit is reached. This type does no I/O.
+/// Range-based set reconciliation, with the algorithm and the terms of Negentropy (NIP-77). The caller and the callee exchange fingerprints of ranges. Each
+/// skips a range whose fingerprint matches, and splits any other, until the callee lists a small range's IDs. The caller thus finds the records that it lacks.
+/// Neither side has any state, so a set may change between two messages. This type does no I/O.
 /// </summary>
-internal sealed class SetReconciliation(string set, IdSet localIds, int maxRequestedIds = SetReconciliation.MaxEnvelopes)
+internal static class SetReconciliation
 {
-    /// <summary>The maximum number of id prefixes that one request can ask about.</summary>
-    public const int MaxPrefixes = 256;
+    /// <summary>The maximum number of ranges in a message.</summary>
+    public const int MaxRanges = 32_768;
 
-    /// <summary>The maximum number of ids in a request.</summary>
-    public const int MaxIdsPerRequest = 1_024;
+    private const int Buckets = 16;
 
-    /// <summary>
-    /// The size limit for each of the two parts of a sync reply, in bytes. One part describes ranges of ids, and the other contains records. The first item of
-    /// each part is always included, even if it exceeds the limit.
-    /// </summary>
-    public const int MaxReplyBytes = 512 * 1024;
+    // A smaller range is listed instead of split.
+    private const int MinSplitItems = 2 * Buckets;
 
-    /// <summary>
-    /// The maximum number of records that one sync fetches. Tracking that many ids takes about 16 MB of memory. The next sync fetches the rest.
-    /// </summary>
-    public const int MaxEnvelopes = 65_536;
+    /// <summary>Returns the caller's first message: the fingerprint of its whole set. A callee with an equal set responds with no ranges.</summary>
+    public static SetRanges Initiate(ItemSet set) => Initiate(set, ByteString.Empty);
 
-    // Aborts a sync with a neighbor that keeps replying without ever finishing.
-    private const int MaxRequests = 4_096;
-
-    private const int MaxQueuedPrefixes = 262_144;
-
-    private readonly Queue<byte[]> _prefixes = new([
-        [],
-    ]);
-    private readonly Queue<byte[]> _wanted = new();
-    private readonly HashSet<string> _requested = new(StringComparer.Ordinal);
-    private SetSyncRequest? _pending;
-    private int _requestCount;
-
-    /// <summary>The reason that the sync was aborted, or null if it was not aborted.</summary>
-    public string? Failure { get; private set; }
-
-    /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
-    public SetSyncRequest? NextRequest()
-    {
-        if (_requested.Count >= maxRequestedIds)
+    /// <summary>Returns a first message that compares only the items below a bound.</summary>
+    public static SetRanges Initiate(ItemSet set, ByteString upperBound) =>
+        new()
         {
-            _prefixes.Clear();
-        }
-
-        if (Failure is not null || (_prefixes.Count == 0 && _wanted.Count == 0))
-        {
-            return null;
-        }
-
-        _requestCount++;
-        if (_requestCount > MaxRequests)
-        {
-            Failure = $"the sync did not finish within {MaxRequests} requests";
-            return null;
-        }
-
-        _pending = new SetSyncRequest { Set = set };
-        if (_wanted.Count >= MaxIdsPerRequest || _prefixes.Count == 0)
-        {
-            _pending.Want.AddRange(_wanted.Take(MaxIdsPerRequest).Select(UnsafeWrap));
-        }
-        else
-        {
-            _pending.Prefixes.AddRange(_prefixes.Take(MaxPrefixes).Select(UnsafeWrap));
-        }
-
-        return _pending;
-    }
-
-    /// <summary>Processes the neighbor's reply to the last request. The caller verifies and stores the records in the reply.</summary>
-    public void Process(SetSyncReply reply)
-    {
-        var pending = _pending ?? throw new InvalidOperationException("Received a reply while no request is pending.");
-        _pending = null;
-        var exceedsRequest = reply.LookedFor > pending.Want.Count || reply.Ranges.Count > pending.Prefixes.Count || reply.Envelopes.Count > reply.LookedFor;
-        var makesProgress = reply.LookedFor > 0 || reply.Ranges.Count > 0;
-        if (exceedsRequest || !makesProgress)
-        {
-            Failure = "the peer's reply does not match the request";
-            return;
-        }
-
-        for (var i = 0; i < reply.LookedFor; i++)
-        {
-            _wanted.Dequeue();
-        }
-
-        foreach (var range in reply.Ranges)
-        {
-            Process(_prefixes.Dequeue(), range);
-        }
-
-        if (_prefixes.Count > MaxQueuedPrefixes)
-        {
-            Failure ??= "the peer's ids are split into too many ranges";
-        }
-    }
-
-    /// <summary>Adds a summary of the stored ids for each requested id prefix to a sync reply. Stops when the reply reaches its size limit.</summary>
-    public static void AddRanges(IdSet ids, SetSyncRequest request, SetSyncReply reply, int maxBytes = MaxReplyBytes)
-    {
-        var bytes = 0;
-        foreach (var prefix in request.Prefixes)
-        {
-            var range = ids.Describe(prefix.Span);
-            bytes += range.CalculateSize();
-            if (bytes > maxBytes && reply.Ranges.Count > 0)
+            Ranges =
             {
+                new SetRange { UpperBound = upperBound, Fingerprint = set.GetFingerprint(0, set.CountBelow(upperBound)) },
+            },
+        };
+
+    /// <summary>
+    /// Returns the number of items by which the middle of the caller's set is later than the middle of the callee's. It is large if the callee lacks many
+    /// recent records.
+    /// </summary>
+    /// <param name="set">The caller's items.</param>
+    /// <param name="response">The valid response to the fingerprint of the whole set.</param>
+    public static int GetLead(ItemSet set, SetRanges response) =>
+        response.Ranges.Count == Buckets ? (set.Count / 2) - set.CountBelow(response.Ranges[(Buckets / 2) - 1].UpperBound) : 0;
+
+    /// <summary>Returns the callee's response to a valid message.</summary>
+    /// <param name="set">The callee's items.</param>
+    /// <param name="request">The caller's message.</param>
+    /// <param name="maxBytes">The approximate size limit of the response. One fingerprint covers the ranges that do not fit.</param>
+    public static SetRanges Respond(ItemSet set, SetRanges request, int maxBytes) => Reconcile(new Output(set, maxBytes, ListsIds: true), request);
+
+    /// <summary>Returns the caller's next message, which has no ranges if the reconciliation is complete.</summary>
+    /// <param name="set">The caller's items.</param>
+    /// <param name="response">The callee's valid response.</param>
+    /// <param name="maxBytes">The approximate size limit of the message.</param>
+    public static SetRanges Continue(ItemSet set, SetRanges response, int maxBytes) => Reconcile(new Output(set, maxBytes, ListsIds: false), response);
+
+    /// <summary>Returns the IDs that a valid response lists, and that the caller's set lacks.</summary>
+    public static IEnumerable<ByteString> FindMissing(ItemSet set, SetRanges response) =>
+        from located in Locate(set, response)
+        where located.Range.HasIdList
+        from id in SplitIds(located.Range.IdList).Except(SplitIds(set.GetIdList(located.Start, located.End)))
+        select id;
+
+    /// <summary>Returns whether a message from another peer is well-formed. The work for a valid message is at most linear in the set's size.</summary>
+    public static bool IsValid(SetRanges message) =>
+        message.Ranges.Count <= MaxRanges
+        && message.Ranges.All(range => range.UpperBound.Length <= SetItem.Bytes && range.IdList.Length % SetItem.IdBytes == 0)
+        && message.Ranges.Zip(message.Ranges.Skip(1)).All(pair => IsBelow(pair.First.UpperBound, pair.Second.UpperBound));
+
+    private static SetRanges Reconcile(Output output, SetRanges message)
+    {
+        foreach (var (range, start, end) in Locate(output.Set, message))
+        {
+            if (output.IsFull)
+            {
+                output.AddRemainder();
                 break;
             }
 
-            reply.Ranges.Add(range);
-        }
-    }
-
-    /// <summary>Creates the reply to a neighbor's request.</summary>
-    /// <param name="request">The request, which must be valid.</param>
-    /// <param name="ids">The ids in the local set.</param>
-    /// <param name="find">A function that finds the requested records up to a size limit, and also returns the number of ids that it looked up.</param>
-    /// <param name="maxBytes">The size limit for each of the two parts of the reply.</param>
-    public static SetSyncReply CreateReply(
-        SetSyncRequest request,
-        IdSet ids,
-        Func<IReadOnlyList<byte[]>, int, (IReadOnlyList<SignedEnvelope> Found, int LookedFor)> find,
-        int maxBytes = MaxReplyBytes
-    )
-    {
-        var reply = new SetSyncReply();
-        AddRanges(ids, request, reply, maxBytes);
-        if (request.Want.Count > 0)
-        {
-            var (found, lookedFor) = find([.. request.Want.Select(id => id.ToByteArray())], maxBytes);
-            reply.Envelopes.AddRange(found.Select(record => UnsafeByteOperations.UnsafeWrap(record.Bytes)));
-            reply.LookedFor = (uint)lookedFor;
-        }
-
-        return reply;
-    }
-
-    /// <summary>Returns true if the request is well-formed and within the limits. The set name is not checked.</summary>
-    public static bool IsValid(SetSyncRequest request) =>
-        request.Prefixes.Count <= MaxPrefixes
-        && request.Want.Count <= MaxIdsPerRequest
-        && request.Prefixes.Count + request.Want.Count > 0
-        && request.Prefixes.Distinct().Count() == request.Prefixes.Count
-        && request.Prefixes.All(prefix => prefix.Length <= IdSet.IdBytes)
-        && request.Want.All(id => id.Length == IdSet.IdBytes);
-
-    private static ByteString UnsafeWrap(byte[] bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
-
-    private void RequestMissingIds(byte[] prefix, IdRange range)
-    {
-        foreach (var id in range.Ids)
-        {
-            var isInRange = id.Length == IdSet.IdBytes && id.Span.StartsWith(prefix);
-            if (!isInRange || localIds.Contains(id.Span) || _requested.Count >= maxRequestedIds)
+            if (range.HasFingerprint && range.Fingerprint != output.Set.GetFingerprint(start, end))
             {
-                continue;
+                output.AddSplit(start, end, range.UpperBound);
             }
-
-            if (_requested.Add(Convert.ToHexStringLower(id.Span)))
+            else if (range.HasIdList && output.ListsIds)
             {
-                _wanted.Enqueue(id.ToByteArray());
+                output.AddIdList(start, end, range.UpperBound);
+            }
+            else
+            {
+                output.Skip(range.UpperBound);
             }
         }
+
+        return output.Message;
     }
 
-    private void Process(byte[] prefix, IdRange range)
+    private static IEnumerable<(SetRange Range, int Start, int End)> Locate(ItemSet set, SetRanges message)
     {
-        if (localIds.HasSameRange(prefix, range.Count, range.Fingerprint))
+        var start = 0;
+        foreach (var range in message.Ranges)
         {
-            return;
+            var end = set.CountBelow(range.UpperBound);
+            yield return (range, start, end);
+            start = end;
         }
+    }
 
-        RequestMissingIds(prefix, range);
+    private static IEnumerable<ByteString> SplitIds(ByteString list) =>
+        Enumerable
+            .Range(0, list.Length / SetItem.IdBytes)
+            .Select(i => UnsafeByteOperations.UnsafeWrap(list.Memory.Slice(i * SetItem.IdBytes, SetItem.IdBytes)));
 
-        if (prefix.Length >= IdSet.IdBytes)
+    private static bool IsBelow(ByteString lower, ByteString upper) =>
+        !lower.IsEmpty && (upper.IsEmpty || SetItem.FromPrefix(lower.Span).CompareTo(SetItem.FromPrefix(upper.Span)) < 0);
+
+    /// <summary>Builds a message. Only the callee lists its IDs, because only the caller fetches records.</summary>
+    private sealed record Output(ItemSet Set, int MaxBytes, bool ListsIds)
+    {
+        private ByteString? _skippedTo;
+        private int _bytes;
+
+        public SetRanges Message { get; } = new();
+
+        public bool IsFull => _bytes >= MaxBytes;
+
+        public void Skip(ByteString upperBound) => _skippedTo = upperBound;
+
+        public void AddSplit(int start, int end, ByteString upperBound)
         {
-            return;
-        }
-
-        var last = -1;
-        foreach (var bucket in range.Buckets)
-        {
-            if (bucket.Byte > byte.MaxValue || bucket.Byte <= last)
+            if (end - start < MinSplitItems)
             {
-                Failure = "the peer's buckets are not in ascending order";
+                AddIdList(start, end, upperBound);
                 return;
             }
 
-            last = (int)bucket.Byte;
-            byte[] childPrefix = [.. prefix, (byte)bucket.Byte];
-            if (bucket.Count > 0 && _requested.Count < maxRequestedIds && !localIds.HasSameRange(childPrefix, bucket.Count, bucket.Fingerprint))
+            for (var remaining = Buckets; remaining > 0; remaining--)
             {
-                _prefixes.Enqueue(childPrefix);
+                var next = start + ((end - start) / remaining);
+                Add(new() { UpperBound = next == end ? upperBound : Set.GetBoundBefore(next), Fingerprint = Set.GetFingerprint(start, next) });
+                start = next;
             }
+        }
+
+        public void AddIdList(int start, int end, ByteString upperBound)
+        {
+            var fitting = Math.Min(end, start + ((MaxBytes - _bytes) / SetItem.IdBytes) + 1);
+            if (!ListsIds || fitting == end)
+            {
+                Add(new() { UpperBound = upperBound, IdList = ListsIds ? Set.GetIdList(start, end) : ByteString.Empty });
+                return;
+            }
+
+            Add(new() { UpperBound = Set.GetBoundBefore(fitting), IdList = Set.GetIdList(start, fitting) });
+            Add(new() { UpperBound = upperBound, Fingerprint = Set.GetFingerprint(fitting, end) });
+        }
+
+        public void AddRemainder() => Add(new() { Fingerprint = Set.GetFingerprint(Set.CountBelow(Message.Ranges[^1].UpperBound), Set.Count) });
+
+        private void Add(SetRange range)
+        {
+            if (_skippedTo is not null)
+            {
+                Message.Ranges.Add(new SetRange { UpperBound = _skippedTo });
+                _skippedTo = null;
+            }
+
+            Message.Ranges.Add(range);
+            _bytes += range.CalculateSize();
         }
     }
 }

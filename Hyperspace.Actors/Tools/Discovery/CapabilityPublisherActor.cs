@@ -119,7 +119,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
             return;
         }
 
-        await reply.Value.Confirmations.ConfigureAwait(false);
+        await reply.Value.WaitAsync(Publication.AllMembers).ConfigureAwait(false);
     }
 
     private void Announce(SignedCapabilities record)

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -21,6 +22,7 @@ internal sealed class LessonResults(
     IPeerDirectory directory,
     ToolHashes tools,
     LessonOutcomes outcomes,
+    UsageLog usage,
     LessonConflicts conflicts
 )
 {
@@ -44,6 +46,7 @@ internal sealed class LessonResults(
             throw JsonRpcException.BadParams($"Invalid lesson ID '{idPrefix}': expected at least {MinPrefixLength} hex digits. Call lessons.list for the IDs.");
         }
 
+        await usage.WaitAsync();
         return await inventory.FindAsync(directory.GetRequestScope(), prefix, cancellationToken) switch
         {
             [var lesson] => lesson,
@@ -58,8 +61,11 @@ internal sealed class LessonResults(
     }
 
     /// <summary>Returns the current lessons in the request's scope, of one task type or of all.</summary>
-    public Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken) =>
-        inventory.ListAsync(directory.GetRequestScope(), taskType, cancellationToken);
+    public async Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken)
+    {
+        await usage.WaitAsync();
+        return await inventory.ListAsync(directory.GetRequestScope(), taskType, cancellationToken);
+    }
 
     /// <summary>Converts a catalog entry to an API result that includes its conflicts.</summary>
     public Dto.Lesson ToDetails(LessonEntry entry) =>
@@ -135,7 +141,7 @@ internal sealed class LessonResults(
     private bool IsBy(LessonInfo lesson, string author) =>
         author == lesson.Author || author == (lesson.Reviewer.Length > 0 ? lesson.Reviewer : directory.GetDisplayName(lesson.Author));
 
-    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
+    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(outcomes.GetCounts(entry, directory.GetRequestScope()));
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {

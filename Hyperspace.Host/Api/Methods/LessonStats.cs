@@ -16,6 +16,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class LessonStats(
     LessonResults lessons,
     OutcomeLog log,
+    UsageLog usage,
     LessonOutcomes outcomes,
     ErrorLog errors,
     LessonConflicts conflicts,
@@ -34,7 +35,7 @@ internal sealed class LessonStats(
             Stopped: Count(all, OutcomeResult.Denied),
             Changed: Count(all, OutcomeResult.Changed),
             Repeated: Count(all, OutcomeResult.Repeated),
-            Tokens: all.Sum(day => (long)day.Tokens)
+            Tokens: all.Sum(day => day.Tokens)
         );
     }
 
@@ -45,7 +46,7 @@ internal sealed class LessonStats(
         return new(Count(all, OutcomeResult.Used), Count(all, OutcomeResult.Succeeded), Count(all, OutcomeResult.Failed));
     }
 
-    private static long Count(List<DailyOutcomes> days, OutcomeResult result) => days.Where(day => day.Result == result).Sum(day => (long)day.Count);
+    private static long Count(List<DailyOutcomes> days, OutcomeResult result) => days.Where(day => day.Result == result).Sum(day => day.Count);
 
     private static string Format(DateOnly day) => day.ToString("O", CultureInfo.InvariantCulture);
 
@@ -66,7 +67,9 @@ internal sealed class LessonStats(
         );
 
         IEnumerable<DailyOutcomes> GetDays(OutcomeKind kind) =>
-            log.List(kind).Where(history => scope.Includes(history.Audience)).SelectMany(history => history.Days);
+            log.List(kind).Where(history => IsVisible(history.Audience)).SelectMany(history => history.Days).Concat(usage.GetDays(kind, IsVisible));
+
+        bool IsVisible(Audience audience) => scope.Includes(audience);
     }
 
     private List<Dto.RecurringFailure> FindUnexplained(DateOnly since, ProjectScope scope)

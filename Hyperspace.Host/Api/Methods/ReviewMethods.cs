@@ -136,7 +136,7 @@ internal sealed class ReviewMethods(
                 throw JsonRpcException.FromRefusal(reply.Refusal);
             }
 
-            var confirmations = await reply.Value.Confirmations;
+            var confirmations = await reply.Value.WaitAsync(needed: 1);
             isWaiting |= confirmations == 0;
         }
 

@@ -24,6 +24,7 @@ internal sealed class SkillMethods(
     IPeerDirectory directory,
     PeerOptions options,
     OutcomeLog outcomes,
+    UsageLog usage,
     CircleModeration moderation
 )
 {
@@ -100,6 +101,7 @@ internal sealed class SkillMethods(
     // No agent reads a version that awaits review. A search token belongs to another peer, and a bound token to one audience.
     private async Task<SkillSnapshot> GetVisibleAsync()
     {
+        await usage.WaitAsync();
         var all = await skills.ListAsync(actors.Scope);
         var caller = RequestScope.Caller;
         return all with { Versions = [.. all.Versions.Where(IsVisible)] };
@@ -200,7 +202,7 @@ internal sealed class SkillMethods(
 
         if (!RequestScope.Caller.IsPerson && file.Path == SkillFormat.MainFile)
         {
-            outcomes.Record(new Outcome(OutcomeKind.Skill, skill.Version, OutcomeResult.Used, skill.Audience));
+            usage.Record(OutcomeKind.Skill, skill.Version, skill.Audience);
         }
 
         // A local skill has not passed the check for credentials.
@@ -371,7 +373,8 @@ internal sealed class SkillMethods(
             _ => IsWithheld(skill) ? "withheld" : "current",
         };
         var installations = all.Installations.Where(state => state.Version == skill.Version);
-        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version).Where(history => OutcomeEvidence.Counts(history, [skill.Audience]));
+        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version).Where(history => Counts(history.Audience));
+        var uses = usage.GetTotal(OutcomeKind.Skill, skill.Version, Counts);
         return new Dto.SkillInfo(
             skill.Id,
             skill.Name,
@@ -385,8 +388,10 @@ internal sealed class SkillMethods(
             skill.IsEndorsed,
             skill.Folder is { } folder ? [folder] : [.. installations.SelectMany(GetFolders)],
             [.. rivals, .. all.Problems[skill.Version]],
-            LessonStats.SumSkill(histories.SelectMany(history => history.Days))
+            LessonStats.SumSkill(histories.SelectMany(history => history.Days).Append(uses))
         );
+
+        bool Counts(Audience audience) => OutcomeEvidence.Counts(audience, [skill.Audience]);
     }
 
     private string DescribeRival(Skill skill, Skill other)

@@ -182,7 +182,7 @@ public sealed class CircleTests : VirtualTimeTest
     {
         var records = peer.Get<RecordExchange>();
         var reply = await records.PublishAsync(records.Sign(RecordType, Encoding.UTF8.GetBytes(text), peer.Get<IPeerDirectory>().DefaultAudience, slot));
-        return 1 + await peer.Network.RunAsync(reply.Value!.Confirmations);
+        return 1 + await peer.Network.RunAsync(reply.Value!.WaitAsync(Publication.AllMembers));
     }
 
     private static ConcurrentQueue<string> Subscribe(TestPeer peer)

@@ -163,7 +163,7 @@ public sealed class TeamTests : VirtualTimeTest
         (int, int) GetSize() =>
             (
                 _ada.Get<CurrentCircles>().State.Circles[0].Log.Count,
-                _ada.Get<Actors.Network.Circles.Sync.CircleRecords>().CountRecords(_ada.Get<IPeerDirectory>().Circles[0].Id)
+                _ada.Get<Actors.Network.Circles.Sync.CircleRecords>().GetItems(_ada.Get<IPeerDirectory>().Circles[0].Id).Count
             );
         await Network.PassAsync(TimeSpan.FromSeconds(5));
         var size = GetSize();

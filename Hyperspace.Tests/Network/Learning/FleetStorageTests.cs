@@ -102,7 +102,7 @@ public sealed class FleetStorageTests : VirtualTimeTest
         }
 
         Assert.Equal(3, (await peer.CallAsync(new LessonsGet(lesson.Id))).Evidence!.Shown);
-        Assert.Equal(3, peer.Get<OutcomeLog>().Find(OutcomeKind.Lesson, lesson.Id).Single().Count(OutcomeResult.Used));
+        Assert.Equal(3, peer.Get<UsageLog>().GetTotal(OutcomeKind.Lesson, lesson.Id, _ => true).Count);
     }
 
     [Fact]

@@ -1,11 +1,13 @@
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Tests.Circles;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -32,7 +34,8 @@ public sealed class LessonCatalogTests
     {
         var directory = new FakePeerDirectory();
         RequestScope.Begin(ApiCaller.Anonymous);
-        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new ToolHashes(), null!, null!);
+        using var usage = new UsageLog(null!, TimeProvider.System, NullLogger<UsageLog>.Instance);
+        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new ToolHashes(), null!, usage, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 
         Assert.Equal("aaaaaa12", (await lessons.ResolveAsync("AAAAAA1", default)).Id);

@@ -170,14 +170,14 @@ public sealed class RecordStoreTests : IDisposable
         await AssertViewAsync(own);
         Assert.Equal(Audience.PrivateTo(Circle), _view[own.Id].Audience);
         Assert.Single(_store.ListCircle(Circle));
-        Assert.Empty(_store.GetServedIds(Circle));
+        Assert.Empty(_store.ListServed(Circle));
         Assert.Equal(ErrorCodes.OperationDenied, (await _records.PublishAsync(Seal(Ada, 2))).Refusal?.Code);
 
         await _records.PublishAsync(_records.SignDeletion(_view[own.Id]));
         _records.SetCircles([Both]);
         _store.Import([own]);
         await AssertViewAsync();
-        Assert.Single(_store.GetServedIds(Circle));
+        Assert.Single(_store.ListServed(Circle));
     }
 
     [Fact]

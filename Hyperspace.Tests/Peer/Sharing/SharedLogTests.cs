@@ -49,7 +49,7 @@ public sealed class SharedLogTests : IDisposable
     [Fact]
     public void Counters_are_written_later_than_content()
     {
-        _log.Count(new Route(Medium.Request, RpcMethods.CircleSync, Recipient.ForPeer("neighbor")));
+        _log.Count(new Route(Medium.Request, RpcMethods.CircleReconcile, Recipient.ForPeer("neighbor")));
         _time.Advance(SharingLimits.CounterWriteDelay / 2);
         Assert.False(File.Exists(FilePath));
 
@@ -65,7 +65,7 @@ public sealed class SharedLogTests : IDisposable
     {
         for (var i = 0; i < SharingLimits.MaxPendingCounters + 10; i++)
         {
-            _log.Count(new Route(Medium.Response, RpcMethods.CircleSync, Recipient.ForPeer($"peer{i}")));
+            _log.Count(new Route(Medium.Response, RpcMethods.CircleReconcile, Recipient.ForPeer($"peer{i}")));
         }
 
         Assert.Equal(10, Assert.Single(_log.List(new SharedFilter(Recipients: ["various"], IncludesSync: true))).Count);

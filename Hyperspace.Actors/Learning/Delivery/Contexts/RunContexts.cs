@@ -23,6 +23,7 @@ internal sealed class RunContexts(
     LessonSelector selector,
     LessonProjection view,
     OutcomeLog outcomes,
+    UsageLog usage,
     ContextLog contexts,
     ITrust? trust = null
 )
@@ -115,7 +116,7 @@ internal sealed class RunContexts(
         var id = await contexts.AddAsync(request.TaskType, request.SessionId, built.Exposure, examples).ConfigureAwait(false);
         foreach (var shown in lessons)
         {
-            outcomes.Record(new Outcome(OutcomeKind.Lesson, shown.Id, OutcomeResult.Used, shown.Audience) { Tokens = TokenCounter.Count(shown.Text) });
+            usage.Record(OutcomeKind.Lesson, shown.Id, shown.Audience, TokenCounter.Count(shown.Text));
         }
 
         return new(request.TaskType, lessons, examples)

@@ -54,6 +54,9 @@ internal static class CircleLimits
     /// <summary>The maximum number of a circle's open tickets under which a member announces itself. The longest-lived tickets come first.</summary>
     public const int MaxAnnouncedTickets = 3;
 
+    /// <summary>The maximum time for which a new ticket waits for the connected members to learn of it. It treats a slower member as offline.</summary>
+    public static readonly TimeSpan MaxTicketWait = TimeSpan.FromSeconds(1);
+
     /// <summary>The maximum delay between attempts to complete a pending join.</summary>
     public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMinutes(2);
 

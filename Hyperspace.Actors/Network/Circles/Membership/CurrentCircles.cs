@@ -109,7 +109,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     public MemberProfile GetProfile(LocalCircle circle, AdmittedPeer member) =>
         MemberProfiles.Clean(_profiles.GetValueOrDefault((circle.Id, member.PeerId), member.Admission.Profile));
 
-    /// <summary>Returns the members whose version rejects some valid log entries, and every entry after those.</summary>
+    /// <summary>Returns the members that run an earlier revision of the circle protocol, and therefore exchange no records with this peer.</summary>
     public List<AdmittedPeer> GetOutdated(LocalCircle circle) =>
         [.. circle.Log.Roster.Members.Where(member => member.PeerId != self && GetProfile(circle, member).LogRules < MemberProfiles.LogRules)];
 

@@ -10,8 +10,8 @@ internal static class MemberProfiles
     /// <summary>The slot of the circle record that holds a member's profile.</summary>
     public const string Slot = "profile";
 
-    /// <summary>The revision of the membership rules that this version applies.</summary>
-    public const uint LogRules = 1;
+    /// <summary>The revision of the circle protocol that this version implements.</summary>
+    public const uint LogRules = 2;
 
     private const int MaxVersionLength = 48;
 

@@ -77,9 +77,10 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
         foreach (var member in outdated)
         {
             var isForked = _forks.GetValueOrDefault((circle.Id, member.PeerId));
+            var missed = isForked ? " It also misses admissions and removals." : "";
             yield return new(
                 isForked,
-                $"{names.GetName(member.PeerId)} runs an earlier version, which {(isForked ? "misses" : "can miss")} admissions and removals in '{name}'.",
+                $"{names.GetName(member.PeerId)} runs an earlier version, which cannot exchange the records of '{name}' with this peer.{missed}",
                 "Upgrade that peer. It then catches up by itself, and need not join again."
             )
             {

@@ -26,8 +26,11 @@ internal sealed record CircleServices(
     SyncTimes Syncs,
     CircleModeration Moderation,
     CircleRecords Records,
+    CirclePusher Pusher,
+    CirclePuller Puller,
     RecordStore Store,
     RecordExchange Exchange,
+    UsageLog Usage,
     ISwitch Network,
     IRendezvous Rendezvous,
     PeerIdentity Identity,
@@ -38,7 +41,7 @@ internal sealed record CircleServices(
 
 /// <summary>
 /// Keeps this peer connected to the members of its circles and in sync with them. It syncs with a member when the member connects, when the membership changes
-/// and after a failed push. It also syncs with a random member periodically, which carries records between members that cannot reach each other.
+/// and when the member has missed a push. It also syncs with a random member periodically, which carries records between members that cannot reach each other.
 /// It retries pending joins.
 /// </summary>
 internal sealed class CircleSyncActor : HandlerActor, IWithTimers
@@ -60,6 +63,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private ImmutableList<LocalCircle> _known = [];
     private Action? _unsubscribe;
     private bool _isJoining;
+    private long _prunedHour;
 
     public CircleSyncActor(CircleServices services)
     {
@@ -79,10 +83,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             var failed = _links.Keys.Where(link => link.Peer == opened.Peer && Timers.IsTimerActive(link)).ToList();
             foreach (var link in failed)
             {
-                Sync(link, pullBack: false);
+                Sync(link, SyncScope.Pull);
             }
         });
-        Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
+        Receive<RetryDue>(due => Sync(due.Link, SyncScope.Pull));
+        Receive<RecordsMissed>(OnRecordsMissed);
         Receive<SyncCompleted>(OnSyncCompleted);
         Receive<SyncDue>(_ => OnSyncDue());
         Receive<PruneDue>(_ => Prune());
@@ -98,23 +103,27 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private CirclesState State => _services.Circles.State;
 
+    private long Hour => _services.Time.GetUtcNow().ToUnixTimeSeconds() / TimeSpan.SecondsPerHour;
+
     private IEnumerable<PeerId> ReachablePeers => _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers);
 
     protected override void PreStart()
     {
         var self = Self;
         void OnChanged() => self.Tell(new DirectoryChanged());
-        void OnPushFailed(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: true));
-        void OnPullRequested(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: false));
+        void OnSyncNeeded(string circleId, PeerId peer) => self.Tell(new RecordsMissed(new Link(circleId, peer), SyncScope.Both));
+        void OnPullRequested(string circleId, PeerId peer) => self.Tell(new RecordsMissed(new Link(circleId, peer), SyncScope.Pull));
 
         _services.Directory.Changed += OnChanged;
-        _services.Records.PushFailed += OnPushFailed;
+        _services.Pusher.SyncNeeded += OnSyncNeeded;
+        _services.Puller.SyncNeeded += OnSyncNeeded;
         _services.Membership.PullRequested += OnPullRequested;
         var connections = _services.Network.Observe(new ConnectionObserver(self, _services.Circles));
         _unsubscribe = () =>
         {
             _services.Directory.Changed -= OnChanged;
-            _services.Records.PushFailed -= OnPushFailed;
+            _services.Pusher.SyncNeeded -= OnSyncNeeded;
+            _services.Puller.SyncNeeded -= OnSyncNeeded;
             _services.Membership.PullRequested -= OnPullRequested;
             connections.Dispose();
         };
@@ -177,6 +186,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         var network = _services.Network;
         var circles = state.Circles;
         var changed = circles.Where(circle => circle != _known.Find(old => old.Id == circle.Id)).Select(circle => circle.Id).ToHashSet();
+        var revised = circles.Where(circle => changed.Contains(circle.Id) && AffectsRecords(circle)).Select(circle => circle.Id).ToHashSet();
         _known = circles;
         IEnumerable<Link> ToLinks(LocalCircle circle, IEnumerable<AdmittedPeer> peers) =>
             from peer in peers
@@ -200,13 +210,24 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         foreach (var link in wanted)
         {
             var isNew = _links.TryAdd(link, new LinkState());
-            if (isNew || changed.Contains(link.CircleId))
+            if (isNew)
             {
                 network.Protect(link.Peer, ProtectionTag + link.CircleId, true);
-                Sync(link, pullBack: true);
+                Sync(link, SyncScope.Both);
+            }
+            else if (changed.Contains(link.CircleId))
+            {
+                // The member reacts to the same change, so it pulls without being asked.
+                Sync(link, revised.Contains(link.CircleId) ? SyncScope.Pull : SyncScope.Log);
             }
         }
     }
+
+    // A ticket or a setting changes neither who may write nor who can read.
+    private bool AffectsRecords(LocalCircle circle) =>
+        _known.Find(old => old.Id == circle.Id) is not { } old
+        || !old.Log.Key.SequenceEqual(circle.Log.Key)
+        || old.Log.Roster.GetAuthors(old.Id).Describe() != circle.Log.Roster.GetAuthors(circle.Id).Describe();
 
     // A connected peer that misses the announcement of its removal would otherwise consider itself a member until its hourly sync.
     private bool IsOwedItsRemoval(Link link) =>
@@ -232,12 +253,13 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     {
         if (changed.IsConnected)
         {
-            Sync(link, pullBack: false);
+            PruneOnTheHour();
+            Sync(link, SyncScope.Pull);
         }
         else
         {
             DropGuests();
-            Timers.StartSingleTimer(link, new SyncRequested(link, PullBack: false), InitialBackoff);
+            Timers.StartSingleTimer(link, new RetryDue(link), InitialBackoff);
         }
     }
 
@@ -246,12 +268,25 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private void OnSyncDue()
     {
         _services.Syncs.SaveDaily();
+        PruneOnTheHour();
         DropGuests();
         var connected = ReachablePeers.ToHashSet();
         RedialLostMembers(connected);
         SyncWithRandomMembers(connected);
         PublishProfile();
+        PublishUsageBeforeExpiry();
         UpdateRendezvous();
+    }
+
+    // A guest can send nothing once it has expired.
+    private void PublishUsageBeforeExpiry()
+    {
+        var state = State;
+        var ownSeats = state.Active.Select(circle => circle.Log.FindMember(state.Self)).OfType<AdmittedPeer>();
+        if (ownSeats.Any(seat => seat.IsGuest && Tickets.ToTime(seat.Admission.ExpiresS) - state.Now <= 2 * CheckInterval))
+        {
+            _services.Usage.PublishAsync().LogFailure(_log, "publish the usage of lessons");
+        }
     }
 
     private void RedialLostMembers(HashSet<PeerId> connected)
@@ -259,7 +294,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         // The end of a limited circuit is not reported, so no retry is scheduled for a member that was lost that way.
         foreach (var link in _links.Where(l => !connected.Contains(l.Key.Peer) && !l.Value.IsRunning && !Timers.IsTimerActive(l.Key)).ToList())
         {
-            Sync(link.Key, pullBack: false);
+            Sync(link.Key, SyncScope.Pull);
         }
     }
 
@@ -274,34 +309,50 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             if (links.Count > 0 && checks * CheckInterval >= interval)
             {
                 _checksSinceSync.Remove(circle.Key);
-                Sync(links[_services.Random.Next(links.Count)], pullBack: false);
+                Sync(links[_services.Random.Next(links.Count)], SyncScope.Pull);
             }
         }
     }
 
     private void UpdateRendezvous() => _services.Rendezvous.SetCircleTopics(CircleTopics.Create(State));
 
-    private void Sync(Link link, bool pullBack)
+    // Every failed push reports a miss, so a miss must not cut a backoff short.
+    private void OnRecordsMissed(RecordsMissed missed)
+    {
+        if (!_links.TryGetValue(missed.Link, out var state))
+        {
+            return;
+        }
+
+        state.Needed |= missed.Scope;
+        if (!state.IsRunning && !state.RetriesSoon)
+        {
+            Sync(missed.Link, missed.Scope);
+        }
+    }
+
+    private void Sync(Link link, SyncScope scope)
     {
         if (!_links.TryGetValue(link, out var state))
         {
             return;
         }
 
-        state.NeedsPullBack |= pullBack;
+        state.Needed |= scope;
         state.IsQueued = state.IsRunning;
         if (!state.IsRunning)
         {
-            pullBack = state.NeedsPullBack;
-            state.NeedsPullBack = false;
+            scope = state.Needed;
+            state.Needed = SyncScope.Log;
             state.IsRunning = true;
+            state.RetriesSoon = false;
             Timers.Cancel(link);
-            Task.Run(() => SyncAsync(link, pullBack))
-                .PipeTo(Self, success: error => new SyncCompleted(link, pullBack, error), failure: e => new SyncCompleted(link, pullBack, e.Message));
+            Task.Run(() => SyncAsync(link, scope))
+                .PipeTo(Self, success: error => new SyncCompleted(link, scope, error), failure: e => new SyncCompleted(link, scope, e.Message));
         }
     }
 
-    private async Task<string?> SyncAsync(Link link, bool pullBack)
+    private async Task<string?> SyncAsync(Link link, SyncScope scope)
     {
         var circles = _services.Circles;
         var id = link.Peer.ToString();
@@ -312,7 +363,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         var member = circle.Log.Roster.Find(id) ?? circle.Log.Entries.FindLast(entry => entry.Subject == id)?.After.Find(id);
         _services.Network.AddAddresses(link.Peer, member is null ? [] : MemberProfiles.ParseAddresses(circles.GetProfile(circle, member).Addresses));
-        await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack).ConfigureAwait(false);
+        await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack: scope == SyncScope.Both).ConfigureAwait(false);
 
         if (circle.HasLeft)
         {
@@ -320,13 +371,20 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         // A guest reader is not in the log, and has no records of its own.
-        if (State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null)
+        var merged = State.Find(link.CircleId);
+        var canPull = merged is { Log.Roster.NeedsUpgrade: false } && State.IsActive(merged) && merged.Log.FindMember(id) is not null;
+        if (scope == SyncScope.Log || !canPull)
         {
-            return await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false)
-                ?? await PreserveAsync(merged).ConfigureAwait(false);
+            return null;
         }
 
-        return null;
+        var error = await _services.Puller.PullAsync(link.CircleId, link.Peer, mayPostpone: true, _stopping.Token).ConfigureAwait(false);
+        if (error is not null)
+        {
+            return error;
+        }
+
+        return await PreserveAsync(merged!).ConfigureAwait(false);
     }
 
     // The list of a removed author's records arrives with a sync. Only then does this peer know which of its copies the admin lacked.
@@ -351,10 +409,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         state.IsRunning = false;
-        state.NeedsPullBack |= completed.PullBack && completed.Error is not null;
-        if (state.IsQueued)
+        state.Needed |= completed.Error is null ? SyncScope.Log : completed.Scope;
+        var hasMissedMeanwhile = completed.Error is null && state.Needed != SyncScope.Log;
+        if (state.IsQueued || hasMissedMeanwhile)
         {
-            Sync(completed.Link, pullBack: false);
+            Sync(completed.Link, SyncScope.Log);
         }
         else if (completed.Error is null)
         {
@@ -373,9 +432,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void ScheduleRetry(Link link, LinkState state)
     {
-        var max = ReachablePeers.Contains(link.Peer) ? MaxBackoff : CircleLimits.MaxRedialDelay;
+        state.RetriesSoon = ReachablePeers.Contains(link.Peer);
+        var max = state.RetriesSoon ? MaxBackoff : CircleLimits.MaxRedialDelay;
         var delay = state.Backoff < max ? state.Backoff : max;
-        Timers.StartSingleTimer(link, new SyncRequested(link, PullBack: false), delay);
+        Timers.StartSingleTimer(link, new RetryDue(link), delay);
         state.Backoff = delay * 2;
     }
 
@@ -394,8 +454,18 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
     }
 
+    // Members that prune at different times would compare the expired records in every sync, and a sleeping laptop's timer is late.
+    private void PruneOnTheHour()
+    {
+        if (_prunedFor is not null && _prunedHour != Hour)
+        {
+            Prune();
+        }
+    }
+
     private void Prune()
     {
+        _prunedHour = Hour;
         var isFirst = _prunedFor is null;
         _prunedFor = [.. State.Active.Select(circle => circle.Id)];
         foreach (var id in _publishedProfiles.Keys.Except(_prunedFor).ToList())
@@ -418,6 +488,20 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
     }
 
+    /// <summary>The parts of a sync. Each value includes the ones before it.</summary>
+    [Flags]
+    private enum SyncScope
+    {
+        /// <summary>The peers exchange their membership logs.</summary>
+        Log = 0,
+
+        /// <summary>This peer fetches the member's records.</summary>
+        Pull = 1,
+
+        /// <summary>The member is asked to fetch this peer's records.</summary>
+        Both = Pull | 2,
+    }
+
     private sealed record Link(string CircleId, PeerId Peer);
 
     private sealed class LinkState
@@ -426,7 +510,9 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         public bool IsQueued { get; set; }
 
-        public bool NeedsPullBack { get; set; }
+        public bool RetriesSoon { get; set; }
+
+        public SyncScope Needed { get; set; }
 
         public TimeSpan Backoff { get; set; } = InitialBackoff;
     }
@@ -437,9 +523,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private sealed record CircuitOpened(PeerId Peer);
 
-    private sealed record SyncRequested(Link Link, bool PullBack);
+    private sealed record RetryDue(Link Link);
 
-    private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
+    private sealed record RecordsMissed(Link Link, SyncScope Scope);
+
+    private sealed record SyncCompleted(Link Link, SyncScope Scope, string? Error);
 
     private sealed record SyncDue;
 

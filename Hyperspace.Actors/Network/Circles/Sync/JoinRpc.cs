@@ -20,7 +20,7 @@ namespace Hyperspace.Actors.Network.Circles.Sync;
 internal sealed class JoinRpc(
     CurrentCircles circles,
     MembershipRpc membership,
-    CircleRecords records,
+    CirclePuller puller,
     RecordExchange exchange,
     SyncTimes syncs,
     IRpc rpc,
@@ -301,7 +301,7 @@ internal sealed class JoinRpc(
 
     private async Task<Reply<CircleView>> FetchRecordsAsync(CircleView circle, PeerId member)
     {
-        var error = await records.PullAsync(circle.Id, member, CancellationToken.None).ConfigureAwait(false);
+        var error = await puller.PullAsync(circle.Id, member, mayPostpone: false, CancellationToken.None).ConfigureAwait(false);
         await exchange.WaitForViewsAsync().ConfigureAwait(false);
         var view = await membership.AskAsync<CircleView>(new CircleCommands.Get(circle.Name)).ConfigureAwait(false);
         if (view.IsRefused || error is null)

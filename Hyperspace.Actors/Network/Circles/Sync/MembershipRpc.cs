@@ -128,11 +128,10 @@ internal sealed class MembershipRpc(
             reply.IsMember = HasSeat(circle, state.Self);
             reply.Instance = _instance;
 
-            // A peer that leaves retries until a member has stored its lists.
+            // If this fails, so does the call, and the peer that leaves retries until a member has stored its lists.
             if (circle.Log.Roster.FindEnd(caller) is { IsDeparture: true })
             {
-                var storedCount = records.Ingest(circleId, [.. request.Lists.Select(list => list.Memory)]);
-                reply.IsMember &= storedCount is not null;
+                records.Ingest(circleId, request.Lists);
             }
 
             if (request.PullBack && reply.IsComplete && state.IsActive(circle) && circles.IsMember(circle, caller))
