@@ -1,6 +1,7 @@
 using System.CommandLine;
 using BenchmarkDotNet.Running;
 using Hyperspace.Benchmarks;
+using Hyperspace.Benchmarks.Circle;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Fleet;
@@ -106,6 +107,8 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     FleetCommand.Create(json),
     ServiceCommands.CreateJobs(json),
     ScriptCommand.Create("Gateway", "Measure the model gateway, and replay recorded exchanges through it.", json),
+    ScriptCommand.Create("Circle", "Measure a circle's traffic, disk writes and CPU time beside an older build and Hypercore.", json),
+    LargeCircleCommand.Create(json),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),
     ProfileCommand.Create(json),

@@ -14,6 +14,10 @@ internal sealed class Link(TimeProvider time, int seed = 0)
     private readonly ConcurrentDictionary<End, bool> _ends = new();
     private readonly Random _random = new(seed);
     private TaskCompletionSource? _healed;
+    private long _bytes;
+
+    /// <summary>The number of bytes that were sent in both directions, without TCP/IP headers.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>The minimum one-way delay. Each write takes up to half as long again.</summary>
     public TimeSpan Delay { get; set; }
@@ -92,6 +96,7 @@ internal sealed class Link(TimeProvider time, int seed = 0)
         {
             if (!buffer.IsEmpty && !_closed.IsCancellationRequested)
             {
+                Interlocked.Add(ref link._bytes, buffer.Length);
                 foreach (var segment in link.BytesPerSecond == 0 ? [buffer.ToArray()] : buffer.ToArray().Chunk(16 * 1024))
                 {
                     var duration = TimeSpan.FromSeconds(link.BytesPerSecond == 0 ? 0 : (double)segment.Length / link.BytesPerSecond);

@@ -47,6 +47,7 @@ internal sealed unsafe class TestDisk : IDisposable
     private Action? _onFailure;
     private string _failingFile = "";
     private int _failures;
+    private long _writtenBytes;
     private UnsyncedWrites? _unsynced;
     private volatile bool _failsSyncs;
 
@@ -82,6 +83,9 @@ internal sealed unsafe class TestDisk : IDisposable
         _failsSyncs = false;
         Volatile.Write(ref _writesLeft, long.MaxValue);
     }
+
+    /// <summary>The number of bytes that SQLite has written to all files.</summary>
+    public long WrittenBytes => Volatile.Read(ref _writtenBytes);
 
     /// <summary>Returns how often a file has been synced.</summary>
     public int CountSyncs(string name) => _syncs.GetValueOrDefault(name);
@@ -146,10 +150,20 @@ internal sealed unsafe class TestDisk : IDisposable
     }
 
     [UnmanagedCallersOnly]
-    private static int Write(nint** file, nint bytes, int count, long offset) =>
-        !TryBeginChange(file, offset, count)
-            ? SqliteFull
-            : ((delegate* unmanaged<nint**, nint, int, long, int>)GetOriginal(file, WriteSlot))(file, bytes, count, offset);
+    private static int Write(nint** file, nint bytes, int count, long offset)
+    {
+        if (!TryBeginChange(file, offset, count))
+        {
+            return SqliteFull;
+        }
+
+        if (Disks.TryGetValue((*file)[DiskSlot], out var disk))
+        {
+            Interlocked.Add(ref disk._writtenBytes, count);
+        }
+
+        return ((delegate* unmanaged<nint**, nint, int, long, int>)GetOriginal(file, WriteSlot))(file, bytes, count, offset);
+    }
 
     [UnmanagedCallersOnly]
     private static int Truncate(nint** file, long size) =>
