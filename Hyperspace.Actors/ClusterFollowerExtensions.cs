@@ -3,23 +3,21 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Micropayments;
-using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Actors.Runtime.Cluster;
-using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.State;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors;
@@ -42,22 +40,17 @@ public static class ClusterFollowerExtensions
     /// </summary>
     public static IServiceCollection AddHyperspaceFollower(this IServiceCollection services, PeerOptions options)
     {
-        services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
-        services.AddSingleton(options);
-        services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
+        services.AddPeerProcess(options);
 
         // A follower signs only receipts and refunds, which never supersede each other. Only the leader signs records that supersede earlier ones.
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
-        services.AddChains();
         services.AddSingleton(s =>
             Escrows.Create(s, (peer, method, payload, deadline) =>
                 LeaderRpcProxy.CreateClient(s.GetRequiredService<ActorSystem>())(peer, method, payload, deadline)
             )
         );
         services.AddPeerDirectory();
-        services.AddSingleton<DailyQuotas>();
-        services.AddSingleton<FollowerToolSales>();
-        services.AddTrust();
+        services.AddSeller().AddFollowerTools();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
                 .WithHyperspaceEngine(
@@ -71,7 +64,7 @@ public static class ClusterFollowerExtensions
                 .WithChannels(new PayerTimeouts(), (system, _) => LeaderRpcProxy.CreateClient(system))
                 .WithDirectoryCopy()
                 .WithTrustCopy()
-                .WithFollowerTools(SalesListener.ListenAsync)
+                .WithFollowerTools()
         );
     }
 

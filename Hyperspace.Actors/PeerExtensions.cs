@@ -20,6 +20,7 @@ using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
@@ -32,7 +33,6 @@ using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Inference;
-using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -62,22 +62,14 @@ public static class PeerExtensions
         Func<StoreManifest>? getStores = null
     )
     {
-        services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
-        services.AddSingleton(options);
+        services.AddPeerProcess(options);
         getStores ??= () => new StoreManifest();
         services.AddSingleton<FileStore>();
         services.AddSingleton(s => new PeerStorage(options, getStores) { Files = s.GetRequiredService<FileStore>() });
-        services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
-        services.AddSingleton<ToolSales>();
         services.AddSingleton<ToolsRuntime>();
-        services.AddSingleton(s => RecoveredResults.CreatePayeeCall(s.GetRequiredService<IRpc>(), s.GetRequiredService<ToolsRuntime>()));
-        services.AddSingleton<PublicOffersSource>(s => s.GetRequiredService<ToolsRuntime>().GetPublicOffersAsync);
+        services.AddTools(options);
         services.AddInference();
-        services.AddSingleton<DailyQuotas>();
-        services.AddSingleton<PublicTools>().AddSingleton<ObservedCalls>();
-        services.AddSingleton<ToolHashes>();
-        services.AddSingleton<Tools.Discovery.CachedTools>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(s =>
@@ -94,11 +86,9 @@ public static class PeerExtensions
         }
 
         services.AddSingleton<ScopedTokens>();
-        services.AddChains();
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddRecords();
         services.AddCircles();
-        services.AddTrust();
         services.AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
         RecordKind[] kinds = [ProviderIndex.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, RingRecords.Kind, .. module.RecordKinds];
         services.AddNetwork(time =>
@@ -142,6 +132,20 @@ public static class PeerExtensions
                 builder.WithMemory().WithRetention().WithBootstrap().WithPublicExchange();
             })
             .AddPublicExchange(kinds);
+    }
+
+    /// <summary>Registers the services that a leader and a follower both have.</summary>
+    internal static void AddPeerProcess(this IServiceCollection services, PeerOptions options)
+    {
+        services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
+        services.AddSingleton(options);
+        services.AddSingleton(Random.Shared);
+        services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<DailyQuotas>().AddChains().AddTrust();
+        if (options.Cluster is not null)
+        {
+            services.AddSingleton(s => PeerCluster.For(s.GetRequiredService<ActorSystem>())!);
+        }
     }
 
     private static void StartSearch(ActorSystem system, IServiceProvider services)

@@ -237,7 +237,7 @@ public static class LearningExtensions
         var records = services.GetRequiredService<RecordExchange>();
         var time = services.GetRequiredService<TimeProvider>();
         var directory = services.GetRequiredService<IPeerDirectory>();
-        var access = new LearningAccess(directory, services.GetRequiredService<PublicTools>(), options.Share) { CanWrite = records.CanWrite };
+        var access = new LearningAccess(directory, services.GetRequiredService<IPublicTools>(), options.Share) { CanWrite = records.CanWrite };
         return new(identity, services.GetRequiredService<HybridClock>(), time, services.GetRequiredService<PublicExchange>(), access)
         {
             SharedList = services.GetService<ISharedListEraser>(),

@@ -3,6 +3,7 @@ using Akka.DependencyInjection;
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
@@ -39,7 +40,7 @@ public static class RecoveredResults
         }
 
         var run = ToolRunResult.FromOutcome(ToolOutcome.Parser.ParseFrom(bytes));
-        var transfers = DependencyResolver.For(system).Resolver.GetService<ToolsRuntime>().Components.Services.Files;
+        var transfers = DependencyResolver.For(system).Resolver.GetRequiredService<FileTransfers>();
         var files = FileRef.FindAll(run.Structured);
         var failure = await transfers.ReceiveAsync(PeerId.Parse(resultId.Split('/')[0]), files, onProgress: null, cancellationToken).ConfigureAwait(false);
         failure ??= await transfers.Store.GrantAsync(files, FileHolder.For(scope)).ConfigureAwait(false);
@@ -56,13 +57,12 @@ public static class RecoveredResults
     /// Returns the function with which channels call their payees. A lost result counts as received only together with its files, so its claim stays open
     /// until they are stored.
     /// </summary>
-    internal static UnaryCall CreatePayeeCall(IRpc rpc, ToolsRuntime tools) =>
+    internal static UnaryCall CreatePayeeCall(IRpc rpc, FileTransfers transfers) =>
         async (payee, method, payload, deadline) =>
         {
             var response = await rpc.CallUnaryAsync(payee, method, payload, deadline).ConfigureAwait(false);
             if (method == RpcMethods.ToolResult && ParseOutcome(response) is { Ok: true } outcome && FileCalls.FindAll(outcome) is { Count: > 0 } files)
             {
-                var transfers = (await tools.WaitAsync(CancellationToken.None).ConfigureAwait(false)).Services.Files;
                 var failure = await transfers.ReceiveAsync(payee, files, onProgress: null, CancellationToken.None).ConfigureAwait(false);
                 failure ??= await transfers.Store.GrantAsync(files, FileHolder.Call(outcome.Tag)).ConfigureAwait(false);
                 if (failure is { Code: ErrorCodes.ToolFailed })

@@ -1,281 +1,190 @@
-using System.Security.Cryptography;
-using System.Text;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Records;
-using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
-using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
-using Hyperspace.Actors.Tools.Runners.Review;
 using Hyperspace.Actors.Tools.Sales;
-using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Tools;
 
-/// <summary>Extension methods that add the tool subsystem to an actor system.</summary>
-public static class ToolsExtensions
+/// <summary>Extension methods that add the tool subsystem to a peer.</summary>
+internal static class ToolsExtensions
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
+    /// <summary>Registers the services with which a leader registers, discovers, buys and sells tools.</summary>
+    public static IServiceCollection AddTools(this IServiceCollection services, PeerOptions options)
+    {
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<PeerServices>(s) with { Log = s.GetLog(typeof(ToolsExtensions)) });
+        services.AddSeller().AddBuiltinTools(options).AddDiscovery();
+        services.AddSingleton<PublicOffersSource>(s => stop => s.GetRequiredService<ToolCatalog>().GetPublicOffersAsync(stop));
+
+        // The runners that only a leader has.
+        services.AddSingleton(CreateLoginStore);
+        services.AddStore(_ => new A2aHttpClients());
+        services.AddStore(s => ActivatorUtilities.CreateInstance<A2aTaskStore>(s, s.GetLog(typeof(ToolsActor))));
+        services.AddSingleton<AgentCardReader>();
+        services.AddSingleton<IToolRunner>(CreateA2aRunner);
+        services.AddSingleton<IToolRunner, AgentRunner>();
+        services.AddSingleton<IToolRunner, ConnectionRunner>();
+
+        // Buying.
+        services.AddStore(CreatePriceQuotes).AddAlias<IPriceQuotes, PriceQuotes>();
+        services.AddSingleton<WindowStore>();
+        services.AddSingleton<CallQueue>();
+        services.AddSingleton<FileTransfers>();
+        services.AddSingleton<ObservedCalls>();
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<SessionCancellations>(s, s.GetLog(typeof(ToolsExtensions))));
+        services.AddSingleton<InvocationServices>();
+        services.AddSingleton(s => RecoveredResults.CreatePayeeCall(s.GetRequiredService<IRpc>(), s.GetRequiredService<FileTransfers>()));
+
+        // Selling.
+        services.AddSingleton<SlotRpc>();
+        services.AddSingleton(CreateLostCallRpc);
+        if (options.Cluster is not null)
+        {
+            services.AddSingleton<InvocationRouter>();
+        }
+
+        if (options.Pay is { } pay)
+        {
+            services.AddSingleton(s => HttpShop.Create(s, pay));
+            services.AddSingleton(s => new ToolSales(s.GetRequiredService<HttpShop>(), s.GetService<IHttpTrafficLog>()));
+        }
+
+        return services;
+    }
+
     /// <summary>
-    /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
-    /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
-    /// and <see cref="IIndex"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
-    /// <see cref="IPeerDirectory"/>, <see cref="PublicExchange"/>, <see cref="PublicTools"/> and <see cref="ToolHashes"/>.
-    /// To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
-    /// beforehand. The session and channel actors are looked up when needed, so they can be registered later.
+    /// Starts <see cref="ActorKeys.Tools"/> and <see cref="ActorKeys.CallHistory"/>, and serves the RPC methods of tools, files and capabilities. Requires
+    /// <see cref="AddTools"/>. Start <see cref="ActorKeys.Matrix"/> first.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-tools", SerializerIds.Tools, ToolsJournal.Format)
-            .WithActors(
-                (system, registry, resolver) =>
-                {
-                    var peer = new PeerServices(
-                        resolver.GetService<PeerIdentity>(),
-                        resolver.GetService<PeerOptions>(),
-                        resolver.GetService<ISwitch>(),
-                        resolver.GetService<IRpc>(),
-                        resolver.GetService<IIndex>(),
-                        resolver.GetService<HybridClock>(),
-                        resolver.GetService<TimeProvider>(),
-                        resolver.GetService<ITrust>(),
-                        resolver.GetService<IPeerDirectory>()
-                    )
-                    {
-                        Log = Logging.GetLogger(system, typeof(ToolsExtensions)),
-                    };
-                    Start(system, registry, peer, resolver);
-                }
-            )
+            .WithActors(StartQueue)
+            .WithActors(StartTools)
+            .WithActors(StartCallHistory)
+            .WithActors(AttachHandlers)
+            .WithActors(StopWithPeer)
             .WaitForRecovery<ActorKeys.Tools>(new ToolCommands.List(), "this peer has no tools");
 
-    private static bool IsPublic(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
-        ToolDefinitionValidation.ParseId(id) is var (provider, name)
-        && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
-            is { Audience.IsPublic: true };
-
-    private static string HashDefinition(ToolId id, ToolCatalog catalog, CapabilityStore store)
+    private static void StartQueue(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        if (ToolDefinitionValidation.ParseId(id) is not var (provider, name))
-        {
-            return "";
-        }
+        var peer = resolver.GetRequiredService<PeerServices>();
+        var slots = resolver.GetRequiredService<SlotRpc>();
+        var windows = resolver.GetRequiredService<WindowStore>();
+        var props = ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync, windows));
+        registry.Register<CallQueueActor>(system.StartChild(Component.Tools, props, "queue"));
 
-        var tool =
-            provider == catalog.Self
-                ? catalog.FindForLocalCall(name)?.Definition
-                : (store.FindInCircles(provider, name) ?? store.GetAndTouch(provider)?.Record)?.Find(name);
-        if (tool is null)
-        {
-            return "";
-        }
-
-        return Convert.ToHexStringLower(
-            SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\0{CanonicalSchema.ToCanonicalString(tool.InputSchema)}")),
-            0,
-            8
-        );
+        var queue = resolver.GetRequiredService<CallQueue>();
+        resolver.GetRequiredService<CapabilityStore>().Changed += queue.OnProvidersChanged;
+        resolver.GetRequiredService<ToolCatalog>().Changed += queue.OnProvidersChanged;
+        resolver.GetRequiredService<OutcomeLog>().WorkerRated += queue.OnProvidersChanged;
     }
 
-    // The exchange stops with the peer, so the subscriptions need no disposal.
-    private static void Subscribe(PublicExchange exchange, PeerServices peer, CapabilityStore store, CapabilityFollower follower)
+    private static void StartTools(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        peer.Directory.Changed += store.OnDirectoryChanged;
-        exchange.Subscribe([EnvelopeTypes.CapabilityDigest], (digests, _) =>
-        {
-            digests.ToList().ForEach(digest => follower.OnDigest(CapabilityDigests.Read(digest)!));
-            return Task.CompletedTask;
-        });
-        exchange.Records.Subscribe([EnvelopeTypes.Capabilities, EnvelopeTypes.CapabilityDigest], (changes, _) =>
-        {
-            foreach (var envelope in changes.Added.Where(envelope => envelope.Author != peer.Identity.PeerId))
-            {
-                // A member counts as online from the record's arrival. The member's own clock only identifies a record that was stored long ago.
-                var fresh = peer.Time.GetUtcNow() + DiscoveryLimits.DigestLifetime;
-                var dated = CapabilityRecords.GetLiveUntil(envelope);
-                var liveUntil = fresh - dated <= DiscoveryLimits.MaxMemberClockSkew || peer.Switch.ConnectedPeers.Contains(envelope.Author) ? fresh : dated;
-                if (CapabilityRecords.Read(envelope, out string _) is { } record)
-                {
-                    peer.Switch.AddAddresses(record.Peer, record.Addresses);
-                    store.AddCircleRecord(record with { LiveUntil = liveUntil }, envelope.Audience);
-                }
-                else if (CapabilityDigests.Read(envelope) is { } digest)
-                {
-                    store.AddCircleDigest(digest with { LiveUntil = liveUntil }, envelope.Audience);
-                }
-            }
+        var services = resolver.GetRequiredService<InvocationServices>();
+        var search = resolver.GetRequiredService<ToolDiscovery>();
+        var follower = resolver.GetRequiredService<CapabilityFollower>();
+        var prices = resolver.GetRequiredService<IPriceQuotes>();
+        var cards = resolver.GetRequiredService<AgentCardResolver>();
+        resolver.GetRequiredService<A2aTaskStore>().ExpireInterrupted(task => services.Catalog.DismissAsync(task.Tool, task.Id));
+        resolver.GetRequiredService<CapabilityIntake>().Start();
+        PeerTelemetry.Tools.Add(system, () => services.Catalog.State.Tools.Count);
 
-            // Removals come last, so that a tool does not disappear while its record is replaced.
-            store.RemoveCircleRecords(changes.Removed.Except(changes.Added.Select(envelope => envelope.Id)).ToHashSet());
-            return Task.CompletedTask;
-        });
+        var discovery = system.StartChild(Component.Tools, ActorProps.Create(() => new DiscoveryActor(search, services.Peer, follower, prices)), "discovery");
+        var tools = StartRegistry(system, resolver);
+        var calls = ActorProps.Create(() => new ToolsActor(services, tools, discovery, cards));
+        registry.Register<ActorKeys.Tools>(system.StartChild(Component.Tools, calls, "calls"));
     }
 
-    private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
+    private static IActorRef StartRegistry(ActorSystem system, IDependencyResolver resolver)
     {
-        var pages = new FetchPageTool();
-        var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time), resolver.GetService<HttpRunner.Connector>());
-        var agents = new A2aHttpClients();
+        var seller = resolver.GetRequiredService<Seller>();
+        var servers = resolver.GetRequiredService<McpServerPool>();
+        var cards = resolver.GetRequiredService<AgentCardReader>();
+        var isPublishing = seller.Peer.Options.Profile == PeerProfile.Full;
+        var publisher = isPublishing ? system.StartChild(Component.Tools, resolver.Props<CapabilityPublisherActor>(), "publisher") : null;
+        var replicate = PeerCluster.For(system)?.Tools.Publish(system, () => ReplicatedTools.ToEntries(seller.Catalog.State));
+        var projections = new RegistryProjections(seller.Catalog, replicate, resolver.GetRequiredService<SearchIndexFeed>(), publisher);
+        var props = ActorProps.Create(() => new ToolRegistryActor(seller, servers, projections, cards));
+        return system.StartChild(Component.Tools, Supervision.RestartAfterStop(system, props, "tools", ToolRegistryActor.JournalFailed), "registry");
+    }
 
-        // Dispose only after all calls have finished.
-        system.CloseAfterTermination(agents.Dispose);
-        var log = Logging.GetLogger(system, typeof(ToolsActor));
-        var agentTasks = new A2aTaskStore(peer.Options, peer.Time, log);
-        system.CloseAfterTermination(agentTasks.Dispose);
-        var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
-        var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork)
-        {
-            Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning), peer.Options.Database),
-        };
-        var cluster = PeerCluster.For(system);
-        var status = peer.Options.Database?.Status;
-        var mcp = new McpRunner(servers, peer.Directory, status);
-        var local = peer.Options.LocalTools;
-        var files = new ToolFolders(local?.Folders ?? [], peer.Options.DataDirectory);
-        var folders = new DocumentIndexCache(files, beginWork);
-        var builtin = new BuiltinRunner([
-            new DocsSearchTool(folders),
-            new DocsReadTool(folders),
-            pages,
-            new WebResearchTool(pages, local?.Search),
-            new CodeReviewTool(files, pages),
-            new MemoryStorageTool(registry, peer.Time),
-        ]);
-        var runners = new ToolRunners([
-            builtin,
-            http,
-            cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster),
-            new A2aRunner(agents, agentTasks, peer.Time) { IsStopping = () => CoordinatedShutdown.Get(system).ShutdownReason is not null },
-            new AgentRunner(registry),
-            new ConnectionRunner(registry),
-        ]);
-        var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
-        agentTasks.ExpireInterrupted(task =>
-            catalog.State.Tools.GetValueOrDefault(task.Tool)?.Provider is { } provider
-                ? runners.GetRunner(provider).DismissAsync(provider.Configuration, task.Id)
-                : Task.CompletedTask
-        );
-        PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
-        var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
-        var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId);
-        var store = new CapabilityStore(peer.Time, peer.Directory, feed.Others);
-        var exchange = resolver.GetService<PublicExchange>();
-        resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
-        resolver.GetService<ToolHashes>().SetSource(id => HashDefinition(new ToolId(id), catalog, store));
-        var fetcher = new CapabilityFetcher(peer, store);
-        var traffic = resolver.GetService<ITrafficBudget>();
-        var follower = new CapabilityFollower(peer, store, fetcher, traffic, exchange);
-        Subscribe(exchange, peer, store, follower);
-        store.Removed += follower.OnInvalidated;
-        var followers = new FollowerTable();
-        var localRecord = new OwnRecord(peer, exchange.Records, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
-        var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
-        var prices = new PriceQuotes(
-            peer.Options.DataDirectory,
-            pricesLog,
-            share: PriceQuotes.Shared.GetWriterFactory(peer.Options, pricesLog),
-            peers: resolver.GetService<IPeerDirectory>()
-        );
-        system.CloseAfterTermination(prices.Dispose);
-        var seller = Seller.Create(system, resolver, peer, catalog);
-        resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices, seller.Slots);
-        var slots = new SlotRpc(seller);
-        var outcomes = resolver.GetService<OutcomeLog>();
-        var windows = outcomes is null ? null : new WindowStore(outcomes, peer.Directory);
-        var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync, windows)), "queue"));
-        store.Changed += queue.OnProvidersChanged;
-        catalog.Changed += queue.OnProvidersChanged;
-        outcomes?.WorkerRated += queue.OnProvidersChanged;
-        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
-        {
-            Observed = resolver.GetService<ObservedCalls>(),
-            Files = new FileTransfers(peer, seller.Files!),
-            Queue = queue,
-            Slots = seller.Slots,
-        };
-
-        var publisher =
-            peer.Options.Profile != PeerProfile.Full
-                ? null
-                : system.StartChild(
-                    Component.Tools,
-                    ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, exchange)),
-                    "publisher"
-                );
-        var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
-        var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
-        var discovery = system.StartChild(Component.Tools, ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "discovery");
-        var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
-        var tools = Supervision.RestartAfterStop(
-            system,
-            ActorProps.Create(() => new ToolRegistryActor(seller, servers, projections, new AgentCardReader(agents))),
-            "tools",
-            ToolRegistryActor.JournalFailed
-        );
-        var toolRegistry = system.StartChild(Component.Tools, tools, "registry");
-        var cards = new AgentCardResolver(peer, catalog, fetcher, store);
-        registry.Register<ActorKeys.Tools>(
-            system.StartChild(Component.Tools, ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "calls")
-        );
-
+    private static void StartCallHistory(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var peer = resolver.GetRequiredService<PeerServices>();
+        var results = resolver.GetRequiredService<ToolResultCache>();
+        var files = resolver.GetRequiredService<FileStore>();
         var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
-        var history = ActorProps.Create(() =>
-            new CallHistoryActor(historyFile, peer.Options.Retention.Traces, seller.Results, seller.Files!, peer.Directory, peer.Time)
-        );
+        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, results, files, peer.Directory, peer.Time));
         registry.Register<ActorKeys.CallHistory>(system.StartChild(Component.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
+    }
 
-        var handler = new ToolRpc(seller);
-        var router = cluster is null ? null : new InvocationRouter(system, cluster, handler, seller, peer.Switch);
-        peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
-        peer.Rpc.Handle(RpcMethods.FileGet, services.Files.ServeAsync);
-        peer.Rpc.Handle(RpcMethods.FileOffer, (call, stop) => services.Files.AcceptAsync(call, seller.AdmitFilesAsync, stop));
-        peer.Rpc.Handle(RpcMethods.ToolSlot, slots.ServeAsync);
-        peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
-        peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));
-        new LostCallRpc(seller, PaidOutcomes.For(system)) { ForwardStop = router is null ? null : router.StopAsync }.Register(peer.Rpc);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
-        peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesTool, new AbridgedTools(peer, catalog).ServeAsync);
-        resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, seller, search, fetcher, follower));
-        var shop = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Shop = HttpShop.Create(seller, pay, resolver, log) : null;
-        if (cluster is not null)
+    private static void AttachHandlers(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var rpc = resolver.GetRequiredService<IRpc>();
+        var seller = resolver.GetRequiredService<Seller>();
+        var calls = resolver.GetRequiredService<ToolRpc>();
+        var files = resolver.GetRequiredService<FileTransfers>();
+        var follower = resolver.GetRequiredService<CapabilityFollower>();
+        rpc.Handle(RpcMethods.ToolInvoke, resolver.GetService<InvocationRouter>() is { } router ? router.InvokeAsync : calls.InvokeAsync);
+        rpc.Handle(RpcMethods.FileGet, files.ServeAsync);
+        rpc.Handle(RpcMethods.FileOffer, (call, stop) => files.AcceptAsync(call, seller.AdmitFilesAsync, stop));
+        rpc.Handle(RpcMethods.ToolSlot, resolver.GetRequiredService<SlotRpc>().ServeAsync);
+        rpc.Handle(RpcMethods.ToolStream, calls.StreamAsync);
+        rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => calls.PayAsync(call));
+        resolver.GetRequiredService<LostCallRpc>().Register(rpc);
+        rpc.Handle(RpcMethods.CapabilitiesGet, resolver.GetRequiredService<CapabilityServer>().ServeAsync);
+        rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
+        rpc.Handle(RpcMethods.CapabilitiesCard, resolver.GetRequiredService<AgentCardResolver>().ServeAsync);
+        rpc.Handle(RpcMethods.CapabilitiesTool, resolver.GetRequiredService<AbridgedTools>().ServeAsync);
+        if (PeerCluster.For(system) is { } cluster)
         {
-            LeaderSalesHandlers.Register(system, cluster, peer.Options.Pay, shop, resolver.GetService<IHttpTrafficLog>());
+            LeaderSalesHandlers.Register(system, cluster, seller.Peer.Options.Pay, resolver.GetService<HttpShop>(), resolver.GetService<IHttpTrafficLog>());
         }
 
+        var invocation = resolver.GetRequiredService<InvocationServices>();
+        var search = resolver.GetRequiredService<ToolDiscovery>();
+        var fetcher = resolver.GetRequiredService<CapabilityFetcher>();
+        resolver.GetRequiredService<ToolsRuntime>().Set(new ToolComponents(system, invocation, seller, search, fetcher, follower));
+    }
+
+    private static void StopWithPeer(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var seller = resolver.GetRequiredService<Seller>();
+        var servers = resolver.GetRequiredService<McpServerPool>();
+        var pages = resolver.GetRequiredService<FetchPageTool>();
+        var http = resolver.GetRequiredService<HttpRunner>();
+        var folders = resolver.GetRequiredService<DocumentIndexCache>();
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-tools", async () =>
@@ -288,4 +197,33 @@ public static class ToolsExtensions
                 return Akka.Done.Instance;
             });
     }
+
+    private static McpLoginStore CreateLoginStore(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        var log = services.GetLog(typeof(ToolsActor));
+        return new(options.DataDirectory, warning => log.Warning("{0}", warning), options.Database);
+    }
+
+    private static A2aRunner CreateA2aRunner(IServiceProvider services)
+    {
+        var shutdown = CoordinatedShutdown.Get(services.GetRequiredService<ActorSystem>());
+        return new(services.GetRequiredService<A2aHttpClients>(), services.GetRequiredService<A2aTaskStore>(), services.GetRequiredService<TimeProvider>())
+        {
+            IsStopping = () => shutdown.ShutdownReason is not null,
+        };
+    }
+
+    private static PriceQuotes CreatePriceQuotes(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        var log = services.GetLog(typeof(PriceQuotes));
+        return new(options.DataDirectory, log, share: PriceQuotes.Shared.GetWriterFactory(options, log), peers: services.GetRequiredService<IPeerDirectory>());
+    }
+
+    private static LostCallRpc CreateLostCallRpc(IServiceProvider services) =>
+        new(services.GetRequiredService<Seller>(), services.GetRequiredService<PaidOutcomes>())
+        {
+            ForwardStop = services.GetService<InvocationRouter>() is { } router ? router.StopAsync : null,
+        };
 }

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Sales;
@@ -31,16 +30,6 @@ internal sealed class ToolsRuntime
         var components = await _started.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         await components.Services.Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         return components;
-    }
-
-    /// <inheritdoc cref="PublicOffersSource"/>
-    public async Task<PublicOffers> GetPublicOffersAsync(CancellationToken cancellationToken)
-    {
-        var state = (await WaitAsync(cancellationToken).ConfigureAwait(false)).Services.Catalog.State;
-        var tools = state.Tools.Values.Select(tool => tool.Definition).Where(tool => tool.Audience.IsPublic).ToList();
-        var models = state.Models.Values.Select(model => model.Describe()).Where(model => model.Audience.IsPublic).ToList();
-        var hasPrices = tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero);
-        return new PublicOffers(tools.Count > 0, models.Count > 0, hasPrices);
     }
 
     public void Set(ToolComponents components) => _started.SetResult(components);

@@ -79,7 +79,6 @@ public partial class ArchitectureTests
     // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
     private static readonly string[] RealTimeUsers =
     [
-        "Actors/ClusterFollowerExtensions.cs",
         "Actors/Micropayments/Chain/EvmRpc.cs",
         "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
         "Actors/Micropayments/Channels/ChainCheck.cs",

@@ -60,7 +60,7 @@ public sealed class FollowerAgents : IDisposable
         _recorder = new(identity, _store, contexts: null, time);
         _snapshots = new(_leader, directory, time);
         _groups = new(_store);
-        _access = new(directory, new PublicTools(), options.Share);
+        _access = new(directory, new NoPublicTools(), options.Share);
         _time = time;
     }
 
@@ -215,5 +215,11 @@ public sealed class FollowerAgents : IDisposable
             Link.AskAsync<FeedbackSaved>(new AgentMessages.SubmitFeedback(submitted, scope));
 
         private AgentPass.Comparison GetComparison(PlaybookKey key) => pass.Comparisons.First(known => known.TaskType == key.TaskType);
+    }
+
+    // Only the leader publishes runs and lessons.
+    private sealed class NoPublicTools : IPublicTools
+    {
+        public bool Contains(string toolId) => false;
     }
 }

@@ -24,7 +24,7 @@ internal sealed record RunSharing(Audience Audience, bool HasOutline, bool Revea
 /// <param name="Directory">The user's circles and trust settings.</param>
 /// <param name="Tools">The tools whose IDs strangers may learn.</param>
 /// <param name="Share">The peer's sharing mode.</param>
-internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tools, ShareMode Share)
+internal sealed record LearningAccess(IPeerDirectory Directory, IPublicTools Tools, ShareMode Share)
 {
     /// <summary>Returns whether this peer may write to an audience. A reader's runs stay private.</summary>
     public Func<Audience, bool> CanWrite { get; init; } = _ => true;

@@ -15,7 +15,7 @@ internal static class RunOutline
     public const int MaxSteps = 32;
 
     /// <summary>Returns a run's outline, or null if none is published.</summary>
-    public static Trajectory? Create(Trajectory run, RunSharing sharing, PublicTools tools)
+    public static Trajectory? Create(Trajectory run, RunSharing sharing, IPublicTools tools)
     {
         if (!sharing.HasOutline)
         {

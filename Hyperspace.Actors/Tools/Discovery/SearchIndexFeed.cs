@@ -1,7 +1,11 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -12,18 +16,21 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// Sends the capabilities of this peer and other peers to the local search index (the matrix actor). Entries for another peer expire when that peer no longer
 /// counts as online.
 /// </summary>
-/// <param name="matrix">The matrix actor, or null if there is none.</param>
-/// <param name="self">This peer's id.</param>
-internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self)
+internal sealed class SearchIndexFeed(IReadOnlyActorRegistry registry, PeerIdentity identity)
 {
     /// <summary>Updates the local search index after this peer's tools change. Nothing is sent to other peers.</summary>
     public void Own(ToolRegistryState tools, IEnumerable<RegisteredTool> local) =>
-        Tell(self, tools.Tools.Values.Concat(local).Select(t => t.Definition).DistinctBy(t => t.Name), tools.Described.Values, DateTimeOffset.MaxValue);
+        Tell(
+            identity.PeerId,
+            tools.Tools.Values.Concat(local).Select(t => t.Definition).DistinctBy(t => t.Name),
+            tools.Described.Values,
+            DateTimeOffset.MaxValue
+        );
 
     /// <summary>Updates the local search index with a capability record received from another peer.</summary>
     public void Others(PeerCapabilities record)
     {
-        if (record.Peer != self)
+        if (record.Peer != identity.PeerId)
         {
             Tell(record.Peer, record.Tools, record.Described, record.LiveUntil);
         }
@@ -53,6 +60,6 @@ internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self)
                         Audience = d.Audience,
                     })
             );
-        matrix?.Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
+        registry.Get<ActorKeys.Matrix>().Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
     }
 }

@@ -1,9 +1,11 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Circles;
@@ -23,7 +25,7 @@ internal sealed class ToolDiscovery(
     CapabilityStore store,
     CapabilityFollower follower,
     ProviderSearch providers,
-    IActorRef? matrix
+    IReadOnlyActorRegistry registry
 )
 {
     private const int NeighborHedgeDelays = 4;
@@ -241,7 +243,7 @@ internal sealed class ToolDiscovery(
 
     private async Task FetchEvidenceAsync(IReadOnlyList<string> contenders, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (matrix is null || contenders.Count == 0 || timeout <= TimeSpan.Zero)
+        if (!registry.TryGet<ActorKeys.Matrix>(out var matrix) || contenders.Count == 0 || timeout <= TimeSpan.Zero)
         {
             return;
         }
@@ -291,7 +293,7 @@ internal sealed class ToolDiscovery(
         CancellationToken cancellationToken
     )
     {
-        if (matrix is null || query is null)
+        if (!registry.TryGet<ActorKeys.Matrix>(out var matrix) || query is null)
         {
             return null;
         }

@@ -7,7 +7,6 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -21,19 +20,25 @@ namespace Hyperspace.Actors.Tools.Followers;
 /// Sells tools over HTTP in a follower. The follower issues payment challenges, and serves x402 <c>batch-settlement</c> vouchers for open channels. Other
 /// payments need the leader, because they submit transactions or use state that is not sharded.
 /// </summary>
-public sealed class FollowerToolSales(ActorSystem system)
+public sealed class FollowerToolSales
 {
-    private readonly PeerCluster _cluster = PeerCluster.For(system)!;
-    private readonly ToolSales _sales = new();
-    private readonly BorrowedLocks _locks = new(system);
-    private Dependencies? _dependencies;
+    private readonly ActorSystem _system;
+    private readonly PeerCluster _cluster;
+    private readonly FollowerToolServer _tools;
+    private readonly Func<PayOptions, HttpShop> _createShop;
+    private readonly BorrowedLocks _locks;
+    private HttpShop? _shop;
 
-    private Dependencies Follower => _dependencies ?? throw new InvalidOperationException("The follower's actor system has not started.");
+    internal FollowerToolSales(ActorSystem system, FollowerToolServer tools, Func<PayOptions, HttpShop> createShop)
+    {
+        _system = system;
+        _cluster = PeerCluster.For(system)!;
+        _tools = tools;
+        _createShop = createShop;
+        _locks = new(system);
+    }
 
-    private HttpShop Shop => _sales.Shop ?? throw new InvalidOperationException("The follower has not started selling over HTTP.");
-
-    /// <summary>Supplies the follower's tools and the factory of its payment methods, which exist only after the actor system has started.</summary>
-    internal void Initialize(FollowerToolServer tools, Func<PayOptions, HttpShop> createShop) => _dependencies = new Dependencies(tools, createShop);
+    private HttpShop Shop => _shop ?? throw new InvalidOperationException("The follower has not started selling over HTTP.");
 
     /// <summary>Starts selling, after the follower has joined. Returns false if the leader does not sell over HTTP.</summary>
     public async Task<bool> TryStartAsync(PayOptions options)
@@ -45,8 +50,8 @@ public sealed class FollowerToolSales(ActorSystem system)
             return false;
         }
 
-        _sales.Shop = Follower.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
-        Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
+        _shop = _createShop(options with { PublicUrl = new Uri(leader.Url) });
+        Shop.Sold += (payer, micro) => _system.Report(new VoucherCharged(payer, micro));
         return true;
     }
 
@@ -55,12 +60,12 @@ public sealed class FollowerToolSales(ActorSystem system)
 
     /// <summary>Opens a connection to the leader's HTTP 402 endpoint.</summary>
     public ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken) =>
-        system.ConnectToLeaderAsync(ClusterConnection.PayProtocol, cancellationToken);
+        _system.ConnectToLeaderAsync(ClusterConnection.PayProtocol, cancellationToken);
 
     /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
     public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        var ready = await Follower.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
+        var ready = await _tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
         var tool = ready?.Definition;
         if (tool is null || tool.Streams || tool.Price.IsZero || !tool.Audience.IsPublic)
         {
@@ -70,8 +75,8 @@ public sealed class FollowerToolSales(ActorSystem system)
         // A challenge can be slightly outdated, because the price is checked again when the payment arrives.
         if (request.IsUnpaid)
         {
-            system.Report(new HttpResponseSent());
-            return await _sales.ServeAsync(request, cancellationToken).ConfigureAwait(false);
+            _system.Report(new HttpResponseSent());
+            return await new ToolSales(Shop).ServeAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
         // The signature is checked first, so that only a channel's payer can wait for its lock.
@@ -88,7 +93,7 @@ public sealed class FollowerToolSales(ActorSystem system)
         }
         catch (OperationCanceledException)
         {
-            selling.LogFailure(system.Log, "complete a sale that its buyer canceled");
+            selling.LogFailure(_system.Log, "complete a sale that its buyer canceled");
             _ = selling.ContinueWith(
                 sold => sold.Result?.ResponseLease?.Dispose(),
                 CancellationToken.None,
@@ -115,7 +120,7 @@ public sealed class FollowerToolSales(ActorSystem system)
     private async Task<SaleResponse?> SellAsync(SaleRequest request, BatchPayment payment, CancellationToken cancellationToken)
     {
         var get = new PayeeChannelCommands.Get(payment.ChannelId, null);
-        var channel = await PaidStreams.For(system).AskChannelAsync<PayeeChannelView>(get).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var channel = await PaidStreams.For(_system).AskChannelAsync<PayeeChannelView>(get).WaitAsync(cancellationToken).ConfigureAwait(false);
         if (channel.Value is not { Open: true })
         {
             return null;
@@ -128,11 +133,9 @@ public sealed class FollowerToolSales(ActorSystem system)
             return null;
         }
 
-        var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
-        system.Report(new HttpResponseSent());
-        Follower.Tools.CountServedCall();
+        var response = await new ToolSales(Shop).ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
+        _system.Report(new HttpResponseSent());
+        _tools.CountServedCall();
         return response;
     }
-
-    private sealed record Dependencies(FollowerToolServer Tools, Func<PayOptions, HttpShop> CreateShop);
 }

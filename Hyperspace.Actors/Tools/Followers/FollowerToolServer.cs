@@ -20,7 +20,7 @@ namespace Hyperspace.Actors.Tools.Followers;
 /// Serves the tool calls of buyers and of the leader. The follower declines a call if its replicated state is outdated or the tool is not ready here. The
 /// leader then serves the call, so a caller never waits for replication or for a server's download.
 /// </summary>
-internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ProviderServices peer)
+internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ToolRpc calls, ProviderServices peer)
 {
     /// <summary>Applies a change of the replicated registry.</summary>
     public void Update(ToolRegistryState state)
@@ -56,7 +56,7 @@ internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalo
         }
 
         CountServedCall();
-        await foreach (var frame in new ToolRpc(seller).InvokeAsync(call, stop).ConfigureAwait(false))
+        await foreach (var frame in calls.InvokeAsync(call, stop).ConfigureAwait(false))
         {
             yield return frame;
         }
@@ -67,7 +67,7 @@ internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalo
     {
         CountServedCall();
         var rpcCall = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
-        await foreach (var frame in new ToolRpc(seller).InvokeAsync(rpcCall, stop).ConfigureAwait(false))
+        await foreach (var frame in calls.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
         {
             yield return InvocationFrame.From(frame.ToArray());
         }

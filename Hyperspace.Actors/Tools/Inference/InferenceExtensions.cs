@@ -26,7 +26,7 @@ internal static class InferenceExtensions
             .AddSingleton<ModelHost>()
             .AddSingleton<IModelHost>(s => s.GetRequiredService<ModelHost>())
             .AddSingleton(s => new ModelSales(
-                s.GetRequiredService<ToolSales>(),
+                s.GetRequiredService<HttpShop>(),
                 s.GetRequiredService<IModelHost>(),
                 s.GetRequiredService<TimeProvider>(),
                 s.GetService<IHttpTrafficLog>()

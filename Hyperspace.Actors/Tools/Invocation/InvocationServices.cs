@@ -32,8 +32,13 @@ internal sealed class InvocationServices(
     IPriceQuotes prices,
     ToolResultCache results,
     CallLog log,
+    CallQueue queue,
+    FileTransfers files,
+    ObservedCalls observed,
+    ToolSlots slots,
+    SessionCancellations cancellations,
     IReadOnlyActorRegistry registry,
-    PeerCluster? cluster
+    PeerCluster? cluster = null
 )
 {
     // A payment may queue behind earlier vouchers. Even after the call times out, the caller must learn whether a voucher was signed.
@@ -53,19 +58,19 @@ internal sealed class InvocationServices(
 
     public CapabilityStore Store => store;
 
-    public required CallQueue Queue { get; init; }
+    public CallQueue Queue => queue;
 
-    public required FileTransfers Files { get; init; }
+    public FileTransfers Files => files;
 
-    public required ObservedCalls Observed { get; init; }
+    public ObservedCalls Observed => observed;
 
     /// <summary>The slots of this peer's own tools.</summary>
-    public required ToolSlots Slots { get; init; }
+    public ToolSlots Slots => slots;
 
     /// <summary>Returns whether this peer has shown a tool to its agents, or has paid for it.</summary>
     public bool WasQuoted(ToolId tool) => prices.Find(tool) is not null;
 
-    public SessionCancellations Cancellations { get; } = new(peer.Time, peer.Log);
+    public SessionCancellations Cancellations => cancellations;
 
     public Referrals Referrals { get; } = new(peer.Switch, peer.Time);
 

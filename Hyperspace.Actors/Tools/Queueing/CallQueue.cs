@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -6,8 +7,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Queueing;
 
 /// <summary>The queue in which this peer's calls, steps and model requests wait for a slot before they pay. This type is thread-safe.</summary>
-/// <param name="actor">The <see cref="CallQueueActor"/>.</param>
-internal sealed class CallQueue(IActorRef actor)
+internal sealed class CallQueue(IReadOnlyActorRegistry registry)
 {
     /// <summary>The refusal for work whose wait was canceled.</summary>
     public static readonly Refusal Canceled = new(ErrorCodes.Timeout, "The wait for a free slot was canceled. Nothing was paid.");
@@ -27,6 +27,8 @@ internal sealed class CallQueue(IActorRef actor)
     /// <summary>The refusal for work that would have to wait while this peer stops.</summary>
     public static readonly Refusal Stopping = new(ErrorCodes.PeerUnreachable, "This peer is stopping. Nothing was run or paid. Try again when it has started.");
 
+    private IActorRef Actor => registry.Get<CallQueueActor>();
+
     /// <summary>Returns the refusal for work whose providers have kept failing.</summary>
     public static Refusal Unrecovered(string error, TimeSpan duration) =>
         new(ErrorCodes.ToolFailed, $"The provider kept failing for {duration.TotalSeconds:0} seconds. Try again later, or add a provider. Last error: {error}");
@@ -35,11 +37,11 @@ internal sealed class CallQueue(IActorRef actor)
     public async Task<Reply<QueueTurn>> EnterAsync(QueuedWork work, CancellationToken cancellationToken)
     {
         var turn = new TaskCompletionSource<Reply<QueueEffect.Start>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        actor.Tell(new CallQueueActor.Enter(work, turn), ActorRefs.NoSender);
+        Actor.Tell(new CallQueueActor.Enter(work, turn), ActorRefs.NoSender);
         var canceling = cancellationToken.Register(() =>
         {
             turn.TrySetResult(Canceled);
-            actor.Tell(new CallQueueActor.Leave(work, TurnOutcome.Unused), ActorRefs.NoSender);
+            Actor.Tell(new CallQueueActor.Leave(work, TurnOutcome.Unused), ActorRefs.NoSender);
         });
         var start = await turn.Task.ConfigureAwait(false);
         if (start.IsRefused)
@@ -48,36 +50,36 @@ internal sealed class CallQueue(IActorRef actor)
             return start.Refusal;
         }
 
-        return new QueueTurn(actor, start.Value, canceling);
+        return new QueueTurn(Actor, start.Value, canceling);
     }
 
     /// <summary>Returns the recent behavior of a provider.</summary>
     public Task<ProviderHealth> GetHealthAsync(SlotTarget target) =>
-        actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.StandstillTimeout);
+        Actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.StandstillTimeout);
 
     /// <inheritdoc cref="CallQueueState.GetTrackRecords"/>
     public Task<Dictionary<SlotTarget, TrackRecord>> GetTrackRecordsAsync(IReadOnlyList<SlotTarget> workers, string job)
     {
         var reply = new TaskCompletionSource<Dictionary<SlotTarget, TrackRecord>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        actor.Tell(new CallQueueActor.GetTrackRecords(workers, job, reply), ActorRefs.NoSender);
+        Actor.Tell(new CallQueueActor.GetTrackRecords(workers, job, reply), ActorRefs.NoSender);
         return reply.Task;
     }
 
     /// <inheritdoc cref="CallQueueState.OnStep"/>
     public void OnStep(SlotTarget target, HeldStep step, StepReport report, DiscoveredTool? offer = null) =>
-        actor.Tell(new CallQueueActor.StepReported(target, step, report, offer), ActorRefs.NoSender);
+        Actor.Tell(new CallQueueActor.StepReported(target, step, report, offer), ActorRefs.NoSender);
 
     /// <inheritdoc cref="CallQueueState.OnLost"/>
-    public void OnLost(SlotTarget target) => actor.Tell(new CallQueueActor.Lost(target), ActorRefs.NoSender);
+    public void OnLost(SlotTarget target) => Actor.Tell(new CallQueueActor.Lost(target), ActorRefs.NoSender);
 
     /// <inheritdoc cref="CallQueueState.OnSlow"/>
-    public void OnSlow(SlotTarget target) => actor.Tell(new CallQueueActor.Slow(target), ActorRefs.NoSender);
+    public void OnSlow(SlotTarget target) => Actor.Tell(new CallQueueActor.Slow(target), ActorRefs.NoSender);
 
     /// <inheritdoc cref="CallQueueState.OnStopping"/>
-    public void OnStopping() => actor.Tell(new CallQueueActor.Stopping(), ActorRefs.NoSender);
+    public void OnStopping() => Actor.Tell(new CallQueueActor.Stopping(), ActorRefs.NoSender);
 
     /// <summary>Makes the waiting work search again, because a provider may have appeared, left or been rated.</summary>
-    public void OnProvidersChanged() => actor.Tell(new CallQueueActor.ProvidersChanged(), ActorRefs.NoSender);
+    public void OnProvidersChanged() => Actor.Tell(new CallQueueActor.ProvidersChanged(), ActorRefs.NoSender);
 }
 
 /// <summary>The permission to send one piece of work to a provider.</summary>

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
@@ -59,6 +60,23 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
         var runner = Runners.GetRunner(tool.Provider);
         var refusal = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken).ConfigureAwait(false);
         return refusal is not null && McpRunner.IsBlock(refusal) ? refusal : null;
+    }
+
+    /// <summary>Notifies a tool's provider that its question will not be answered. Does nothing if the tool is not registered.</summary>
+    public Task DismissAsync(string name, string questionId) =>
+        State.Tools.GetValueOrDefault(name)?.Provider is { } provider
+            ? Runners.GetRunner(provider).DismissAsync(provider.Configuration, questionId)
+            : Task.CompletedTask;
+
+    /// <inheritdoc cref="PublicOffersSource"/>
+    public async Task<PublicOffers> GetPublicOffersAsync(CancellationToken cancellationToken)
+    {
+        await Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var state = State;
+        var tools = state.Tools.Values.Select(tool => tool.Definition).Where(tool => tool.Audience.IsPublic).ToList();
+        var models = state.Models.Values.Select(model => model.Describe()).Where(model => model.Audience.IsPublic).ToList();
+        var hasPrices = tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero);
+        return new PublicOffers(tools.Count > 0, models.Count > 0, hasPrices);
     }
 
     /// <summary>The registered tools of all audiences.</summary>

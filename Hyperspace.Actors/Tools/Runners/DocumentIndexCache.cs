@@ -61,9 +61,12 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
 
     public void Dispose()
     {
-        foreach (var index in _indexes.Values.Where(i => i.IsValueCreated))
+        foreach (var key in _indexes.Keys)
         {
-            index.Value.Dispose();
+            if (_indexes.TryRemove(key, out var index) && index.IsValueCreated)
+            {
+                index.Value.Dispose();
+            }
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Akka.DependencyInjection;
 using Akka.Event;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -9,8 +8,11 @@ using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -52,11 +54,11 @@ internal sealed class HttpShop(
     public bool IsDisconnected { get; set; }
 
     /// <summary>Creates the payment methods of a process.</summary>
-    public static HttpShop Create(Seller seller, PayOptions pay, IDependencyResolver resolver, ILoggingAdapter log)
+    public static HttpShop Create(IServiceProvider services, PayOptions pay)
     {
-        var wallet = seller.Peer.Identity.Wallet.Address;
-        var key = ChallengeKey.LoadOrCreate(seller.Peer.Options.DataDirectory);
-        return new(seller, pay, resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), Escrows.Get(resolver), wallet, key, log);
+        var wallet = services.GetRequiredService<PeerIdentity>().Wallet.Address;
+        var key = ChallengeKey.LoadOrCreate(services.GetRequiredService<PeerOptions>().DataDirectory);
+        return ActivatorUtilities.CreateInstance<HttpShop>(services, pay, wallet, key, services.GetLog(typeof(HttpShop)));
     }
 
     /// <summary>Records a sale, which earns the payer more sponsored transactions.</summary>

@@ -17,9 +17,6 @@ internal static class SaleResponses
     private const string Json = "application/json";
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The refusal for a request that arrives before the tools have started.</summary>
-    public static Refusal Starting { get; } = new(ErrorCodes.PeerUnreachable, "This peer is still starting. Try again shortly.");
-
     /// <summary>Creates a response that asks for a payment with MPP challenges, x402 options, or both.</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, IEnumerable<string> mpp, X402PaymentRequired? x402)
     {

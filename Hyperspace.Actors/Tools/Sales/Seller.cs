@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.DependencyInjection;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
@@ -12,7 +11,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
-using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
@@ -27,7 +25,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -76,15 +74,23 @@ internal sealed class Seller(
     public static Refusal ShuttingDown { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
 
     /// <summary>Creates the seller of a process.</summary>
-    public static Seller Create(ActorSystem system, IDependencyResolver resolver, ProviderServices peer, ToolCatalog catalog)
+    public static Seller Create(IServiceProvider services)
     {
-        var results = new ToolResultCache(PaidOutcomes.For(system));
-        var log = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var quotas = resolver.GetService<DailyQuotas>();
-        var cluster = PeerCluster.For(system);
-        var seller = new Seller(peer, catalog, PaidStreams.For(system), results, system.Report, log, quotas, cluster?.Sales)
+        var system = services.GetRequiredService<ActorSystem>();
+        var peer = services.GetRequiredService<ProviderServices>();
+        var cluster = services.GetService<PeerCluster>();
+        var seller = new Seller(
+            peer,
+            services.GetRequiredService<ToolCatalog>(),
+            PaidStreams.For(system),
+            services.GetRequiredService<ToolResultCache>(),
+            system.Report,
+            services.GetRequiredService<CallLog>(),
+            services.GetRequiredService<DailyQuotas>(),
+            cluster?.Sales
+        )
         {
-            Files = resolver.GetService<FileStore>(),
+            Files = services.GetService<FileStore>(),
             ProcessId = PeerCluster.GetProcessId(system),
         };
         seller.Backends.Changed += system.EventStream.Publish;

@@ -14,23 +14,24 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>Sells this peer's priced public tools to HTTP clients, if <see cref="PeerOptions.Pay"/> is set.</summary>
-/// <param name="traffic">The log that counts the responses, or null for none.</param>
-public sealed class ToolSales(IHttpTrafficLog? traffic = null)
+public sealed class ToolSales
 {
     private const int SuggestedTokens = 1000;
 
-    /// <summary>The payment methods, which the sales of models share. Null until the tool subsystem has started.</summary>
-    internal HttpShop? Shop { get; set; }
+    private readonly HttpShop _shop;
+    private readonly IHttpTrafficLog? _traffic;
+
+    internal ToolSales(HttpShop shop, IHttpTrafficLog? traffic = null)
+    {
+        _shop = shop;
+        _traffic = traffic;
+    }
 
     /// <summary>Serves a request, or responds with the price if it has no payment. Cancellation stops a stream, but only the wait for a paid call.</summary>
     public async Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        traffic?.RecordSale();
-        if (Shop is not { Seller: var seller } shop)
-        {
-            return SaleResponses.Refused(SaleResponses.Starting);
-        }
-
+        _traffic?.RecordSale();
+        var seller = _shop.Seller;
         using var scope = await seller.TryBeginAsync(cancellationToken).ConfigureAwait(false);
         var tool = seller.Catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition is { Audience.IsPublic: true } found ? found : null;
         var parameters = request.QueryParameters is { } query
@@ -43,7 +44,7 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
             return SaleResponses.Refused(Seller.ShuttingDown);
         }
 
-        if (tool is null || tool.Price.IsZero || !shop.Charges.Accepts(tool.Price.Currency))
+        if (tool is null || tool.Price.IsZero || !_shop.Charges.Accepts(tool.Price.Currency))
         {
             var unsold = new Refusal(ErrorCodes.ToolNotFound, $"'{request.Tool}' is not sold over HTTP. Call it from a Hyperspace peer instead.");
             return SaleResponses.Refused(order.Refusal ?? unsold);
@@ -58,7 +59,7 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
             return SaleResponses.Refused(new(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: {expected}."));
         }
 
-        return await CheckOutAsync(shop, request, order, tool, cancellationToken).ConfigureAwait(false);
+        return await CheckOutAsync(_shop, request, order, tool, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Serves an order with the payment scheme that the request uses: a session, a batch voucher or a single charge.</summary>

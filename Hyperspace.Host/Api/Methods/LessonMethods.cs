@@ -19,7 +19,7 @@ internal sealed class LessonMethods(
     PeerActors actors,
     LessonResults lessons,
     IPeerDirectory directory,
-    ToolHashes tools,
+    IToolHashes tools,
     OutcomeLog outcomes,
     SellerLessonMethods sellers,
     HookAdvisor hooks

@@ -20,7 +20,7 @@ internal sealed class LessonResults(
     LessonInventory inventory,
     SellerLessonMethods sellers,
     IPeerDirectory directory,
-    ToolHashes tools,
+    IToolHashes tools,
     LessonOutcomes outcomes,
     UsageLog usage,
     LessonConflicts conflicts

@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Inference;
 using Hyperspace.Tests.Interop;
@@ -68,7 +67,7 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest
             var request = JsonNode.Parse(sample)!.AsObject();
             request["audience"] = audience;
             var result = (await socket.CallAsync(method, request))!;
-            var state = peer.Get<ToolsRuntime>().Components.Services.Catalog.State;
+            var state = peer.Get<Actors.Tools.Registry.ToolCatalog>().State;
             var audiences = state
                 .Tools.Values.Select(t => t.Definition.Audience)
                 .Concat(state.Described.Values.Select(d => d.Audience))

@@ -1,6 +1,4 @@
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
@@ -78,7 +76,7 @@ public sealed class SharedBackendTests : RealTimeTest
 
         await old.StopAsync();
         var calls = Task.WhenAll(Enumerable.Range(0, 5).Select(_ => buyer.CallAsync(call)));
-        var sales = seller.Get<ToolsRuntime>().Components.Seller;
+        var sales = seller.Get<Actors.Tools.Sales.Seller>();
         await Network.UntilAsync(() => sales.Backends.IsDown(sales.Catalog.State.Tools["version"]));
         await using var restarted = await LoopbackSite.StartAsync(app =>
         {

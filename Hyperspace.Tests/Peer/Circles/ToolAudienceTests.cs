@@ -98,7 +98,7 @@ public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
         // The public tool was registered last, so the record that lists it is newer than the other registrations.
         Assert.Equal("stranger", (await FindAsync(_eve, publicId))["trust"]!.ToString());
         await FindAsync(_bob, publicId);
-        Assert.All([_ada, _bob], peer => Assert.Equal([publicId], new[] { id, privateId, publicId }.Where(peer.Get<PublicTools>().Contains)));
+        Assert.All([_ada, _bob], peer => Assert.Equal([publicId], new[] { id, privateId, publicId }.Where(peer.Get<IPublicTools>().Contains)));
         Assert.DoesNotContain("quokka", await CallAdaAsync(RpcMethods.CapabilitiesGet, new AgentCardRequest()), StringComparison.Ordinal);
         Assert.Empty(await CallAdaAsync(RpcMethods.CapabilitiesCard, new AgentCardRequest { Tool = "quokka-agent" }));
         Assert.All(_eve.Wiretap.Read(), stream => Assert.DoesNotContain("quokka", stream.Content, StringComparison.Ordinal));

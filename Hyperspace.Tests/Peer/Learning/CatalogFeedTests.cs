@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
@@ -106,13 +105,13 @@ public class CatalogFeedTests : RealTimeTest
         await Eventually.PollAsync(() => ReadAsync(bob.Get<LessonCatalog>()), texts => texts.Contains("refund an order"));
 
         var first = await RegisterAsync("Reads.", ["a", "b"]);
-        await Eventually.TrueAsync(() => bob.Get<ToolHashes>().GetCurrent(first.Id) == first.DefinitionHash);
+        await Eventually.TrueAsync(() => bob.Get<IToolHashes>().GetCurrent(first.Id) == first.DefinitionHash);
         Assert.Equal(first, await RegisterAsync("Reads.", ["b", "a"]));
-        Assert.False(ada.Get<ToolHashes>().HasChanged(first));
-        Assert.False(ada.Get<ToolHashes>().HasChanged(first with { Id = $"{ada.Id}/unknown" }));
+        Assert.False(ada.Get<IToolHashes>().HasChanged(first));
+        Assert.False(ada.Get<IToolHashes>().HasChanged(first with { Id = $"{ada.Id}/unknown" }));
         Assert.NotEqual(first, await RegisterAsync("Reads.", ["a"]));
         await RegisterAsync("Writes.", ["a", "b"]);
-        Assert.True(ada.Get<ToolHashes>().HasChanged(first));
+        Assert.True(ada.Get<IToolHashes>().HasChanged(first));
 
         async Task<LessonTool> RegisterAsync(string description, string[] required)
         {
@@ -126,7 +125,7 @@ public class CatalogFeedTests : RealTimeTest
                 audience = TestNetwork.CircleName,
             };
             var id = (string)(await ada.CallAsync("tool.register", tool))["toolId"]!;
-            return new LessonTool(id, ada.Get<ToolHashes>().GetCurrent(id));
+            return new LessonTool(id, ada.Get<IToolHashes>().GetCurrent(id));
         }
     }
 

@@ -1,11 +1,9 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
-using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -34,7 +32,7 @@ public class LearningAudienceTests
     public async Task Public_receives_only_an_outline_with_public_tools(bool isTaskTypePublic, string publishedType)
     {
         await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.Outlines);
-        peer.Engine.Services.GetRequiredService<PublicTools>().SetSource(id => id == "peer/search");
+        ((FakeTools)peer.Engine.Services.GetRequiredService<IPublicTools>()).Public.Add("peer/search");
         var record = Record(Step("peer/search"), Step("peer/" + Secret)) with { IsTaskTypePublic = isTaskTypePublic };
         var preview = await peer.Ask<TrajectoryPreview>(new TrajectoryCommands.Preview(record));
         var recorded = await peer.Ask<TrajectoryRecorded>(record);

@@ -49,7 +49,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <summary>The peer's trust settings. Every other peer is trusted until a test changes that.</summary>
     public FakePeerDirectory Directory { get; }
 
-    public LearningAccess Access => new(Directory, new PublicTools(), Engine.Options.Share);
+    public LearningAccess Access => new(Directory, new FakeTools(), Engine.Options.Share);
 
     public PeerIdentity Identity { get; }
 
@@ -86,7 +86,7 @@ internal sealed class LearningPeer : IAsyncDisposable
                 (withReputation ? services.AddTrust() : services)
                     .AddSingleton(peer.Identity)
                     .AddSingleton<IPeerDirectory>(peer.Directory)
-                    .AddSingleton<PublicTools>()
+                    .AddSingleton<IPublicTools, FakeTools>()
                     .AddSingleton<ObservedCalls>()
                     .AddLessons()
                     .AddSingleton(new HybridClock(peer.Time))

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -35,7 +34,7 @@ public sealed class LessonCatalogTests
         var directory = new FakePeerDirectory();
         RequestScope.Begin(ApiCaller.Anonymous);
         using var usage = new UsageLog(null!, TimeProvider.System, NullLogger<UsageLog>.Instance);
-        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new ToolHashes(), null!, usage, null!);
+        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new FakeTools(), null!, usage, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 
         Assert.Equal("aaaaaa12", (await lessons.ResolveAsync("AAAAAA1", default)).Id);

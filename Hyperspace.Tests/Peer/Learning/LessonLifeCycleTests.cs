@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -386,8 +385,7 @@ public sealed class LessonLifeCycleTests : IDisposable
                 new OutcomeLog(Id, Records, team._time, NullLogger.Instance),
                 NullLogger.Instance
             );
-            _access = new LearningAccess(Directory, new PublicTools(), ShareMode.Outlines);
-            _access.Tools.SetSource(tool => tool == "peer/public");
+            _access = new LearningAccess(Directory, new FakeTools { Public = { "peer/public" } }, ShareMode.Outlines);
         }
 
         public string Id { get; }

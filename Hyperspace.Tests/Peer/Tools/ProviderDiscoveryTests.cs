@@ -53,7 +53,7 @@ public sealed class ProviderDiscoveryTests
         _fetcher = new CapabilityFetcher(peer, _store);
         _follower = new CapabilityFollower(peer, _store, _fetcher, _network, CreateExchange(peer));
         _providers = new ProviderSearch(peer, _store, _fetcher, _follower.IsCurrent, _network, salt: 0);
-        _discovery = new ToolDiscovery(peer, CreateCatalog(identity.PeerId), _store, _follower, _providers, matrix: null);
+        _discovery = new ToolDiscovery(peer, CreateCatalog(identity.PeerId), _store, _follower, _providers, new Akka.Hosting.ActorRegistry());
     }
 
     [Fact]

@@ -204,6 +204,11 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         _writer?.Join();
         lock (_writing)
         {
+            if (_isClosed)
+            {
+                return;
+            }
+
             _isClosed = true;
             _checkpoints.Dispose();
             _mirror?.Dispose();

@@ -49,7 +49,7 @@ public sealed class ModelSales
             + "Only delivered output is charged. Lower max_tokens."
     );
 
-    private readonly ToolSales _tools;
+    private readonly HttpShop _shop;
     private readonly IModelHost _host;
     private readonly TimeProvider _time;
     private readonly IHttpTrafficLog? _traffic;
@@ -57,9 +57,9 @@ public sealed class ModelSales
     // The pay listener's limit on concurrent requests bounds this set.
     private readonly ConcurrentDictionary<(string Payer, string PaymentId), bool> _permitsInUse = new();
 
-    internal ModelSales(ToolSales tools, IModelHost host, TimeProvider time, IHttpTrafficLog? traffic)
+    internal ModelSales(HttpShop shop, IModelHost host, TimeProvider time, IHttpTrafficLog? traffic)
     {
-        _tools = tools;
+        _shop = shop;
         _host = host;
         _time = time;
         _traffic = traffic;
@@ -98,11 +98,7 @@ public sealed class ModelSales
             return (null, invalid);
         }
 
-        var response = _tools.Shop switch
-        {
-            null => SaleResponses.Refused(SaleResponses.Starting),
-            var shop => await SellAsync(shop, request, order is null ? null : new Quote(model!, order)).ConfigureAwait(false),
-        };
+        var response = await SellAsync(_shop, request, order is null ? null : new Quote(model!, order)).ConfigureAwait(false);
         return response?.Refusal is { } refusal ? (null, ModelError.From(refusal) with { Status = response.Status }) : (response, null);
     }
 

@@ -7,7 +7,6 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -149,7 +148,7 @@ internal sealed class PayShop : IAsyncDisposable
             _engine.Services.GetRequiredService<DailyQuotas>()
         );
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
-        _sales = new ToolSales { Shop = new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), PayTo, key, NoLogger.Instance) };
+        _sales = new ToolSales(new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), PayTo, key, NoLogger.Instance));
         _server = await PayServer.StartAsync(socket, options.Pay!, _sales, models: null!, TimeProvider.System, NullLoggerFactory.Instance, default);
     }
 
