@@ -4,11 +4,11 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Buying;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Sales;
 using Hyperspace.Actors.Tools.Inference.Selling;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -24,23 +24,29 @@ internal static class InferenceExtensions
     public static IServiceCollection AddInference(this IServiceCollection services) =>
         services
             .AddSingleton<ModelHost>()
-            .AddSingleton<IModelHost>(s => s.GetRequiredService<ModelHost>())
+            .AddAlias<IModelHost, ModelHost>()
+            .AddAlias<IModelSlots, ModelHost>()
+            .AddSingleton<ModelRpc>()
+            .AddSingleton<ModelDirectory>()
+            .AddSingleton<SpendingLines>()
+            .AddSingleton<ChargeServices>()
+            .AddSingleton<InferenceService>()
+            .AddAlias<IInference, InferenceService>()
             .AddSingleton(s => new ModelSales(
                 s.GetRequiredService<HttpShop>(),
                 s.GetRequiredService<IModelHost>(),
                 s.GetRequiredService<TimeProvider>(),
                 s.GetService<IHttpTrafficLog>()
             ))
-            .AddSingleton<InferenceService>()
             .AddSingleton(s => new ModelProviders(
-                s.GetRequiredService<ToolsRuntime>(),
+                s.GetRequiredService<ChargeServices>(),
+                s.GetRequiredService<ModelDirectory>(),
                 s.GetRequiredService<ModelHost>(),
                 s.GetRequiredService<InferenceService>()
             ))
             .AddSingleton(s => new ProviderIdStore(s.GetRequiredService<PeerOptions>(), s.GetRequiredService<TimeProvider>(), () =>
                 s.GetRequiredService<ActorSystem>().Log
-            ))
-            .AddSingleton<IInference>(s => s.GetRequiredService<InferenceService>());
+            ));
 
     /// <summary>Registers the actor <see cref="ActorKeys.Models"/>, and serves the RPC method <c>model.request</c>. Register the tools first.</summary>
     public static AkkaConfigurationBuilder WithInference(this AkkaConfigurationBuilder builder) =>
@@ -48,11 +54,12 @@ internal static class InferenceExtensions
             (system, registry, resolver) =>
             {
                 var tools = registry.Get<ActorKeys.Tools>();
-                var time = resolver.GetService<TimeProvider>();
+                var time = resolver.GetRequiredService<TimeProvider>();
                 registry.Register<ActorKeys.Models>(system.StartChild(Component.Models, ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
-                resolver.GetService<ToolsRuntime>().Components.Seller.Slots.FindForModel = model => resolver.GetService<ModelHost>().GetSlots(model);
-                var handler = new Lazy<ModelRpc>(() => new(resolver.GetService<ToolsRuntime>().Components.Seller, resolver.GetService<ModelHost>()));
-                resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
+                var handler = new Lazy<ModelRpc>(resolver.GetRequiredService<ModelRpc>);
+                resolver
+                    .GetRequiredService<IRpc>()
+                    .Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }
         );
 }

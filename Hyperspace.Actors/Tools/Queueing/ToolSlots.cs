@@ -10,6 +10,13 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Queueing;
 
+/// <summary>The slots of this peer's models.</summary>
+internal interface IModelSlots
+{
+    /// <summary>Returns the slots of a model's backend.</summary>
+    SlotPool GetSlots(SoldModel model);
+}
+
 /// <summary>
 /// The slots of this process's tools and workers. Connected programs state their capacity, and each MCP or HTTP server has a fixed one. An HTTP server's
 /// slots count the calls of all processes of a cluster, whereas each process has its own MCP servers. This type is thread-safe.
@@ -28,9 +35,6 @@ internal sealed class ToolSlots
         cluster?.ListOwnCalls = ListHttpCalls;
         cluster?.CallsChanged += () => _servers.Values.ToList().ForEach(pool => pool.Queue.StartWaiting());
     }
-
-    /// <summary>Returns the slots of a model's backend, or null until the models have started.</summary>
-    public Func<SoldModel, SlotPool?> FindForModel { get; set; } = _ => null;
 
     /// <summary>Returns whether programs serve a tool over their connections to this peer.</summary>
     public static bool IsProgram(ToolProvider provider) => provider.Type is ToolProvider.AgentType or ToolProvider.ConnectionType;

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>Serves <c>tool.slot</c> for other peers and for this peer's own queue.</summary>
-internal sealed class SlotRpc(Seller seller)
+internal sealed class SlotRpc(Seller seller, IModelSlots models)
 {
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
@@ -70,7 +70,7 @@ internal sealed class SlotRpc(Seller seller)
         if (request.IsModel)
         {
             var model = seller.Catalog.State.Models.GetValueOrDefault(request.Name);
-            return model is not null && (isOwn || seller.Offers(model.Offer.Audience, call.Caller)) ? seller.Slots.FindForModel(model) : null;
+            return model is not null && (isOwn || seller.Offers(model.Offer.Audience, call.Caller)) ? models.GetSlots(model) : null;
         }
 
         if (seller.Catalog.State.Tools.GetValueOrDefault(request.Name) is not { } tool)

@@ -2,14 +2,14 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Event;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -20,24 +20,29 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 /// <summary>
 /// Sends each request to the best seller when it has a slot, and fails over to the next one until the first output. Later, text would repeat or change.
 /// </summary>
-internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference
+internal sealed class InferenceService(
+    ChargeServices charges,
+    ModelDirectory directory,
+    ModelHost host,
+    CapabilityFetcher fetcher,
+    CapabilityFollower follower,
+    ITrust trust,
+    TimeProvider time
+) : IInference
 {
     private readonly ModelRouter _router = new(trust.GetReputation);
     private readonly ConcurrentDictionary<string, bool> _unpricedModels = new();
-    private readonly SpendingLines _lines = new();
-
-    public ChargeServices GetChargeServices(ToolComponents tools) => new(tools, tokens, _lines);
+    private readonly InvocationServices _calls = charges.Calls;
 
     public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
-        var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
-        var directory = new ModelDirectory(tools);
+        await _calls.Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         await directory.SearchAsync(ModelOffer.Auto, cancellationToken).ConfigureAwait(false);
         return
         [
             .. directory
                 .GetKnown(scope)
-                .Where(seller => SellerFilter.IsAllowed(seller, tools.Services.Peer.Options.Models))
+                .Where(seller => SellerFilter.IsAllowed(seller, _calls.Peer.Options.Models))
                 .Select(s => new ModelListing(s.Offer.Name, s.Id, s.Relation, s.Offer.Price, s.Offer.Features, s.Offer.ContextTokens))
                 .OrderBy(listing => listing.Model, StringComparer.Ordinal)
                 .ThenBy(listing => (listing.Relation, listing.Price.Input + listing.Price.Output)),
@@ -86,15 +91,13 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     // A rejection other than an outdated price would only be repeated.
     private static bool MayRetry(ModelError error) => error.Status is 502 or 503 || error.Code == "price_changed";
 
-    private static async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
-        ToolComponents tools,
+    private async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
         ModelJob job,
         InferenceOptions options,
         CancellationToken cancellationToken
     )
     {
-        var directory = new ModelDirectory(tools);
-        var settings = tools.Services.Peer.Options.Models;
+        var settings = _calls.Peer.Options.Models;
         var found = Select();
         if (found.Error is null)
         {
@@ -113,16 +116,16 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         (List<ModelSeller> Sellers, ModelError? Error) Select() =>
             SellerFilter.Select([.. directory.GetKnown(options.Scope).Where(IsInAudience)], job, options.Seller, settings);
 
-        bool IsInAudience(ModelSeller seller) =>
-            seller.Relation == SellerRelation.Own || tools.Services.Peer.Directory.IsInAudience(seller.Id, options.Audience);
+        bool IsInAudience(ModelSeller seller) => seller.Relation == SellerRelation.Own || _calls.Peer.Directory.IsInAudience(seller.Id, options.Audience);
     }
 
     /// <summary>Streams a request's events until it ends or its session is canceled.</summary>
     private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = new Request(await runtime.WaitAsync(cancellationToken).ConfigureAwait(false), job, options);
+        await _calls.Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var request = new Request(job, options);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var link = request.Tools.Services.Cancellations.Link(options.SessionId, stop);
+        using var link = _calls.Cancellations.Link(options.SessionId, stop);
         await using var events = TrySellersAsync(request, stop.Token).GetAsyncEnumerator(stop.Token);
         while (await ReadAsync().ConfigureAwait(false) is { } evt)
         {
@@ -145,7 +148,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
     private async IAsyncEnumerable<ChatEvent> TrySellersAsync(Request request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (_, job, options) = request;
+        var (job, options) = request;
         while (
             request.Failures.Count < ModelRequestLimits.MaxAttempts
             && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)
@@ -153,17 +156,17 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         {
             if (seller.Relation == SellerRelation.Own)
             {
-                WarnIfUnpriced(seller.Offer with { Price = seller.BudgetPrice }, options, request.Tools.System.Log);
+                WarnIfUnpriced(seller.Offer with { Price = seller.BudgetPrice }, options);
             }
 
-            var call = new ModelCall(GetChargeServices(request.Tools), options, seller, job);
+            var call = new ModelCall(charges, options, seller, job);
             var publicRecord = seller.Offer.Audience.IsPublic ? seller.Record : null;
             _router.AddLoad(seller, 1);
             try
             {
                 if (publicRecord is not null)
                 {
-                    request.Tools.Follower.OnUsed(publicRecord);
+                    follower.OnUsed(publicRecord);
                 }
 
                 await foreach (var evt in TryAsync(request, seller, call, turn, cancellationToken).ConfigureAwait(false))
@@ -183,7 +186,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
             if (publicRecord is not null && request.Error?.Code is "price_changed" or "not_found")
             {
-                await request.Tools.Fetcher.FetchAsync(publicRecord.Peer, cancellationToken).ConfigureAwait(false);
+                await fetcher.FetchAsync(publicRecord.Peer, cancellationToken).ConfigureAwait(false);
             }
         }
 
@@ -257,7 +260,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                 OnWaiting = (_, _) => hasWaited = true,
             };
             _router.AddLoad(best, 1);
-            var entered = await request.Tools.Services.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
+            var entered = await _calls.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
             _router.AddLoad(best, -1);
             if (entered.Value is not { } turn)
             {
@@ -285,24 +288,25 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     }
 
     // An own model can be a paid provider's, whose cost the peer cannot know.
-    public void WarnIfUnpriced(ModelOffer offer, InferenceOptions options, ILoggingAdapter log)
+    public void WarnIfUnpriced(ModelOffer offer, InferenceOptions options)
     {
         var hasBudget = options.SessionId is not null || options.TokenId is not null;
         if (hasBudget && offer.Price.IsZero && _unpricedModels.TryAdd(offer.Name, true))
         {
-            log.Warning("Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.", offer.Name);
+            const string Message = "Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.";
+            charges.System.Log.Warning(Message, offer.Name);
         }
     }
 
     /// <summary>Returns the sellers that were not tried yet, or else those whose only failure may be temporary, best first.</summary>
     private async Task<(List<ModelSeller> Sellers, ModelError? Error)> RankAsync(Request request, CancellationToken cancellationToken)
     {
-        var (sellers, error) = await FindSellersAsync(request.Tools, request.Job, request.Options, cancellationToken).ConfigureAwait(false);
+        var (sellers, error) = await FindSellersAsync(request.Job, request.Options, cancellationToken).ConfigureAwait(false);
         var ranked = _router.Rank(sellers, request.Job);
         if (ranked.Count > 1)
         {
             // The best healthy seller sets the trust and the price up to which a request overflows.
-            var health = await Task.WhenAll(ranked.Select(seller => request.Tools.Services.Queue.GetHealthAsync(seller.Target))).ConfigureAwait(false);
+            var health = await Task.WhenAll(ranked.Select(seller => _calls.Queue.GetHealthAsync(seller.Target))).ConfigureAwait(false);
             ranked = [.. ranked.Zip(health).OrderBy(one => (!SellerFilter.CanServe(one.First.Offer, request.Job), one.Second.Yields)).Select(one => one.First)];
         }
 
@@ -312,7 +316,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         bool MayBeRetried(ModelSeller seller) => request.Failures.FindAll(failure => failure.Seller.Key == seller.Key) is [{ MayRetry: true }];
     }
 
-    private sealed record Request(ToolComponents Tools, ModelJob Job, InferenceOptions Options)
+    private sealed record Request(ModelJob Job, InferenceOptions Options)
     {
         public ImmutableList<(ModelSeller Seller, bool MayRetry)> Failures { get; set; } = [];
 

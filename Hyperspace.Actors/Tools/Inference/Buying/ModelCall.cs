@@ -2,10 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
@@ -34,7 +32,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
 
     private readonly Reservation _reservation = CreateReservation(
-        services.Tools.Services,
+        services.Calls,
         options,
         $"{seller.Id}/{seller.Offer.LedgerName}",
         options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())))
@@ -171,7 +169,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
     /// <summary>Buys the job from another peer. Streams output events and one final event.</summary>
     public async IAsyncEnumerable<ChatEvent> BuyAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var purchase = new Purchase(services.Tools.Services, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
+        var purchase = new Purchase(services.Calls, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
         var request = job.ToWire(seller.Offer);
         var bytes = 0L;
         ChatEvent? last = await BeginAsync(purchase, request).ConfigureAwait(false);
@@ -439,7 +437,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
 
         if (options.SessionId is null && seller.Record is not null && !cost.IsZero)
         {
-            services.Tools.System.Report(new MoneySpent(cost));
+            services.System.Report(new MoneySpent(cost));
         }
 
         var error = last is ChatEvent.Failed { Error: var e }

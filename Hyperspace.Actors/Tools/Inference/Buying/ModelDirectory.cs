@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -23,13 +23,12 @@ internal sealed record ModelSeller(string Id, SellerRelation Relation, ModelOffe
 }
 
 /// <summary>Finds the sellers of models in this peer's registry and in other peers' capability records.</summary>
-internal sealed class ModelDirectory(ToolComponents tools)
+internal sealed class ModelDirectory(InvocationServices services, ToolDiscovery discovery)
 {
     /// <summary>Returns a scope's offers that are known without a search, except those of blocked peers.</summary>
     public IEnumerable<ModelSeller> GetKnown(ProjectScope scope)
     {
-        var services = tools.Services;
-        var directory = tools.Services.Peer.Directory.In(scope);
+        var directory = services.Peer.Directory.In(scope);
         var own = services.Catalog.State.Models.Values.Select(model => new ModelSeller(
             services.Catalog.Self.ToString(),
             SellerRelation.Own,
@@ -54,16 +53,16 @@ internal sealed class ModelDirectory(ToolComponents tools)
 
     /// <summary>Waits for the missing records of trusted peers, and searches the index if strangers are allowed.</summary>
     public Task SearchAsync(string model, CancellationToken cancellationToken) =>
-        tools.Discovery.LoadAsync(AllowsStrangers ? DiscoveryTerms.ForModel(model) : [], cancellationToken);
+        discovery.LoadAsync(AllowsStrangers ? DiscoveryTerms.ForModel(model) : [], cancellationToken);
 
     /// <summary>Searches the index in the background if strangers are allowed, unless the same search is recent.</summary>
     public void Refresh(string model)
     {
         if (AllowsStrangers)
         {
-            tools.Discovery.Refresh(DiscoveryTerms.ForModel(model));
+            discovery.Refresh(DiscoveryTerms.ForModel(model));
         }
     }
 
-    private bool AllowsStrangers => tools.Services.Peer.Options.Models.AllowsStrangers;
+    private bool AllowsStrangers => services.Peer.Options.Models.AllowsStrangers;
 }

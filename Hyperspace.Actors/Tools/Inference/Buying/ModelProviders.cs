@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
@@ -11,19 +10,21 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 /// <summary>Admits the requests that the gateway forwards unchanged to the operator's own providers. This type is thread-safe.</summary>
 public sealed class ModelProviders
 {
-    private readonly ToolsRuntime _runtime;
+    private readonly ChargeServices _charges;
+    private readonly ModelDirectory _directory;
     private readonly ModelHost _host;
     private readonly InferenceService _inference;
 
-    internal ModelProviders(ToolsRuntime runtime, ModelHost host, InferenceService inference)
+    internal ModelProviders(ChargeServices charges, ModelDirectory directory, ModelHost host, InferenceService inference)
     {
-        _runtime = runtime;
+        _charges = charges;
+        _directory = directory;
         _host = host;
         _inference = inference;
     }
 
     /// <summary>The ID of this peer, which is the seller of these models.</summary>
-    public string Seller => _runtime.Components.Services.Catalog.Self.ToString();
+    public string Seller => _charges.Calls.Catalog.Self.ToString();
 
     /// <summary>
     /// Returns the own model whose server speaks an API, or null if the request must be translated. <c>auto</c> selects the cheapest one, so that a
@@ -35,7 +36,7 @@ public sealed class ModelProviders
     /// <param name="cancellationToken">Cancels the wait for the server's first answer.</param>
     public async ValueTask<SoldModel?> FindAsync(string name, string api, InferenceOptions options, CancellationToken cancellationToken)
     {
-        await _runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _charges.Calls.Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         var models = List(name, api, options);
 
         // Vectors of different models are not comparable, so the client must name one.
@@ -67,14 +68,14 @@ public sealed class ModelProviders
     public bool HasAlternative(string name, string api, InferenceOptions options)
     {
         var acceptsAny = name == ModelOffer.Auto && GetNeeds(api) == ModelFeatures.Chat;
-        var sellers = options.Seller is null ? new ModelDirectory(_runtime.Components).GetKnown(options.Scope) : [];
+        var sellers = options.Seller is null ? _directory.GetKnown(options.Scope) : [];
         return List(name, api, options).Count > 1
             || sellers.Any(seller => seller.Relation == SellerRelation.Circle && (acceptsAny || seller.Offer.Name == name));
     }
 
     /// <summary>Returns whether a model has just failed, so that its alternatives go first.</summary>
     public async Task<bool> YieldsAsync(SoldModel model) =>
-        (await _runtime.Components.Services.Queue.GetHealthAsync(new(Seller, model.Offer.Name, IsModel: true)).ConfigureAwait(false)).Yields;
+        (await _charges.Calls.Queue.GetHealthAsync(new(Seller, model.Offer.Name, IsModel: true)).ConfigureAwait(false)).Yields;
 
     /// <summary>Returns the client for a model's server. It adds the API key to each request.</summary>
     public HttpMessageInvoker GetClient(SoldModel model) => _host.GetBackend(model).Invoker;
@@ -93,10 +94,9 @@ public sealed class ModelProviders
         CancellationToken cancellationToken
     )
     {
-        var tools = _runtime.Components;
-        var reservation = ModelCall.CreateReservation(tools.Services, options, $"{Seller}/{model.Offer.LedgerName}", inputHash);
-        var charge = new ProviderCharge(_inference.GetChargeServices(tools), options, model, estimate, reservation);
-        _inference.WarnIfUnpriced(model.Offer, options, tools.System.Log);
+        var reservation = ModelCall.CreateReservation(_charges.Calls, options, $"{Seller}/{model.Offer.LedgerName}", inputHash);
+        var charge = new ProviderCharge(_charges, options, model, estimate, reservation);
+        _inference.WarnIfUnpriced(model.Offer, options);
 
         // Money comes first, so that a tenant at its limit occupies no slot.
         var refusal = await charge.OpenAsync(cancellationToken).ConfigureAwait(false)
@@ -131,7 +131,7 @@ public sealed class ModelProviders
                 IsRepeat = isRepeat,
                 EndsAtStandstill = true,
             };
-            var entered = await _runtime.Components.Services.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
+            var entered = await _charges.Calls.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
             if (entered.Value is not { } turn)
             {
                 return entered.Refusal;

@@ -1,7 +1,8 @@
+using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -10,7 +11,7 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Tools.Inference.Providers;
 
 /// <summary>The parts of the peer that a <see cref="ProviderCharge"/> uses.</summary>
-internal sealed record ChargeServices(ToolComponents Tools, ScopedTokens Tokens, SpendingLines Lines);
+internal sealed record ChargeServices(InvocationServices Calls, ActorSystem System, DailyQuotas Quotas, ScopedTokens Tokens, SpendingLines Lines);
 
 /// <summary>Counts one request to the operator's own provider against its token, its session and the day (ADR-0111).</summary>
 /// <remarks>
@@ -44,7 +45,7 @@ public sealed class ProviderCharge : IAsyncDisposable
         _estimate = estimate;
         _reservation = reservation;
         _line = services.Lines.Join(options);
-        _sessionLink = services.Tools.Services.Cancellations.Link(options.SessionId, _canceled);
+        _sessionLink = services.Calls.Cancellations.Link(options.SessionId, _canceled);
     }
 
     /// <summary>The error of a request that <see cref="Exhausted"/> has ended.</summary>
@@ -71,7 +72,7 @@ public sealed class ProviderCharge : IAsyncDisposable
     /// <summary>Frees the request's slot at the provider.</summary>
     internal Action<TurnOutcome>? OnEnded { get; set; }
 
-    private TimeProvider Time => _services.Tools.Services.Peer.Time;
+    private TimeProvider Time => _services.Calls.Peer.Time;
 
     private ModelPrice Price => _model.Offer.Price;
 
@@ -109,7 +110,7 @@ public sealed class ProviderCharge : IAsyncDisposable
 
         if (_isOpen)
         {
-            _services.Tools.Seller.Quotas.Spending.Record(_model.Backend.ApiKey is null ? 0 : cost.MicroUnits);
+            _services.Quotas.Spending.Record(_model.Backend.ApiKey is null ? 0 : cost.MicroUnits);
             _reservation.IsBilled = true;
             _reservation.Tokens = usage.Input + usage.Output;
             await _reservation.CommitAsync(cost, _error).ConfigureAwait(false);
@@ -221,5 +222,5 @@ public sealed class ProviderCharge : IAsyncDisposable
     }
 
     private Task<Refusal?> HoldAsync(string token, TokenUsage usage) =>
-        ScopedTokens.ReserveAsync(_services.Tools.Services.Registry, new(token, _reservation.Id, Required) { Estimate = Price.GetCost(usage) });
+        ScopedTokens.ReserveAsync(_services.Calls.Registry, new(token, _reservation.Id, Required) { Estimate = Price.GetCost(usage) });
 }

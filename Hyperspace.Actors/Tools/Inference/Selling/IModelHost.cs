@@ -5,16 +5,13 @@ using Hyperspace.Contracts.Inference;
 namespace Hyperspace.Actors.Tools.Inference.Selling;
 
 /// <summary>Runs requests on this peer's backends, and shares each backend's slots fairly between buyers. It handles no payments.</summary>
-internal interface IModelHost
+internal interface IModelHost : IModelSlots
 {
     /// <summary>The models that this peer sells, for all audiences.</summary>
     IEnumerable<SoldModel> Models { get; }
 
     /// <summary>Returns the model with a name, or null. The caller must check the model's audience.</summary>
     SoldModel? Find(string name);
-
-    /// <summary>Returns the slots of a model's backend.</summary>
-    SlotPool GetSlots(SoldModel model);
 
     /// <summary>
     /// Streams output events and one final event. The caller holds a slot. The backend receives the limit of

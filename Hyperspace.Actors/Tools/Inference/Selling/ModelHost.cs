@@ -1,22 +1,22 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Backends;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Tools.Inference.Selling;
 
 /// <inheritdoc cref="IModelHost"/>
-internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable
+internal sealed class ModelHost(ToolCatalog catalog, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(BackendAddress Address, int Concurrency), (IModelBackend Backend, SlotPool Slots)> _queues = [];
 
-    public IEnumerable<SoldModel> Models => runtime.Components.Services.Catalog.State.Models.Values;
+    public IEnumerable<SoldModel> Models => catalog.State.Models.Values;
 
-    public SoldModel? Find(string name) => runtime.Components.Services.Catalog.State.Models.GetValueOrDefault(name);
+    public SoldModel? Find(string name) => catalog.State.Models.GetValueOrDefault(name);
 
     /// <summary>Creates the slots of a backend. A stranger can stall its stream, so a trusted caller gets one more slot if strangers hold all.</summary>
     public static SlotPool CreateSlots(int concurrency, TimeProvider time) =>
