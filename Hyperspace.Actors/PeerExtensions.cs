@@ -67,9 +67,9 @@ public static class PeerExtensions
         services.AddSingleton<FileStore>();
         services.AddSingleton(s => new PeerStorage(options, getStores) { Files = s.GetRequiredService<FileStore>() });
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
-        services.AddSingleton<ToolsRuntime>();
         services.AddTools(options);
         services.AddInference();
+        services.AddTasks(options);
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(s =>

@@ -4,9 +4,9 @@ using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Turns a step's input into its worker's parameters, and the worker's result into one value, however the worker was selected.</summary>
-internal sealed class StepMessages(ToolsRuntime tools, FileStore files, ConversationStore conversations, ITaskPlaybooks playbooks)
+internal sealed class StepMessages(InvocationServices services, FileStore files, ConversationStore conversations, ITaskPlaybooks playbooks)
 {
     /// <summary>Returns the only worker that may continue the task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskState state, StepState step) => conversations.FindWorker(state.Begun.Request, step.Step.Work);
@@ -121,7 +121,6 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
             return new ToolDefinition(name, "", [WorkerTags.Agent], WorkerInput.Schema, step.Cost);
         }
 
-        var services = tools.Components.Services;
         var scope = state.Begun.Request.ForStep(step.Step).Scope;
         return provider == services.Catalog.Self
             ? services.Catalog.FindForLocalCall(name)?.Definition

@@ -171,11 +171,6 @@ internal static class ToolsExtensions
         {
             LeaderSalesHandlers.Register(system, cluster, seller.Peer.Options.Pay, resolver.GetService<HttpShop>(), resolver.GetService<IHttpTrafficLog>());
         }
-
-        var invocation = resolver.GetRequiredService<InvocationServices>();
-        var search = resolver.GetRequiredService<ToolDiscovery>();
-        var fetcher = resolver.GetRequiredService<CapabilityFetcher>();
-        resolver.GetRequiredService<ToolsRuntime>().Set(new ToolComponents(system, invocation, seller, search, fetcher, follower));
     }
 
     private static void StopWithPeer(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)

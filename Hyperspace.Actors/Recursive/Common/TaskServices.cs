@@ -21,7 +21,7 @@ internal sealed record TaskServices(
     IPeerDirectory Directory,
     TimeProvider Time,
     OutcomeLog Outcomes,
-    Func<SessionCancellations> GetCancellations
+    SessionCancellations Cancellations
 )
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
@@ -77,7 +77,7 @@ internal sealed record TaskServices(
     {
         var get = new SessionCommands.Get(session.GetRoot(), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
         var root = await AskSessionAsync<SessionView>(get).ConfigureAwait(false);
-        if (root.Value?.IsCanceled ?? GetCancellations().Contains(session))
+        if (root.Value?.IsCanceled ?? Cancellations.Contains(session))
         {
             return HandlerStatus.Canceled;
         }

@@ -4,13 +4,12 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -30,7 +29,7 @@ internal sealed class TaskNetwork(
     ISwitch network,
     ITrust trust,
     IReadOnlyActorRegistry registry,
-    ToolsRuntime tools,
+    Seller seller,
     TimeProvider time,
     CancellationToken stopping
 )
@@ -159,11 +158,9 @@ internal sealed class TaskNetwork(
     // As for an answer, the question's unguessable ID proves that the task is the caller's.
     private Task DismissLocalAsync(PeerId caller, TaskCancel request)
     {
-        var seller = tools.Components.Seller;
-        return
-            seller.Catalog.State.Tools.GetValueOrDefault(request.Tool) is { } tool && (caller == LocalPeerId || seller.Offers(tool.Definition.Audience, caller))
-            ? seller.Catalog.Runners.GetRunner(tool.Provider).DismissAsync(tool.Provider.Configuration, request.QuestionId)
-            : Task.CompletedTask;
+        var tool = seller.Catalog.State.Tools.GetValueOrDefault(request.Tool);
+        var isOffered = tool is not null && (caller == LocalPeerId || seller.Offers(tool.Definition.Audience, caller));
+        return isOffered ? seller.Catalog.DismissAsync(request.Tool, request.QuestionId) : Task.CompletedTask;
     }
 
     private bool TryCountOffer(string taskType)

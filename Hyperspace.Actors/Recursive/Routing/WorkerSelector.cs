@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
-using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Definitions;
@@ -16,7 +15,7 @@ namespace Hyperspace.Actors.Recursive.Routing;
 /// <summary>
 /// Selects the worker for a step. The step waits in the <see cref="CallQueue"/> until one of the best workers has a slot.
 /// </summary>
-internal sealed class WorkerSelector(TaskServices services, TaskNetwork network, Func<CallQueue> getQueue, Random random)
+internal sealed class WorkerSelector(TaskServices services, TaskNetwork network, CallQueue queue, Random random)
 {
     /// <summary>The prefix of the tool names under which worker agents are offered. Each name consists of this prefix followed by the task type.</summary>
     public const string NamePrefix = WorkerTags.TypePrefix;
@@ -41,7 +40,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     {
         while (true)
         {
-            var search = new WorkerSearch(services, network, random, getQueue(), query, Identify(task, query.Request, query.Step).Job);
+            var search = new WorkerSearch(services, network, random, queue, query, Identify(task, query.Request, query.Step).Job);
             var found = await search.RunAsync().ConfigureAwait(false);
             if (found.IsRefused)
             {
@@ -54,7 +53,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
                 hasWorkers = reason != WaitReason.NoProvider;
                 onWaiting(AddPrice(hasWorkers ? Describe(reason, error) : new(DescribeNoWorker(search), IsBlocked: true), search));
             });
-            var entered = await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
+            var entered = await queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
             if (entered.Value is not { Provider: WorkerCandidate { Tool: var worker } } turn)
             {
                 if (entered.Refusal == CallQueue.Absent && query is { Excluded.Count: > 0, Step.Error: { } verdict })
@@ -87,7 +86,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
 
         var target = new SlotTarget(provider.ToString(), name);
         var work = CreateWork(task, query, target, [new QueueCandidate(target)], search: null, (reason, error) => onWaiting(Describe(reason, error)));
-        return await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
+        return await queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns a turn immediately, for a call that continues a step. The steps behind it then know that their line is not at a standstill.</summary>
@@ -99,19 +98,19 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         }
 
         var work = new QueuedWork(worker, job: "", [new QueueCandidate(new SlotTarget(provider.ToString(), name))]) { IsRunning = true };
-        return (await getQueue().EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
+        return (await queue.EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
     }
 
     /// <summary>Reports an event of a step to its worker's window.</summary>
     public void Report(TaskEvents.Begun task, StepState step, StepReport report, DiscoveredTool? offer = null) =>
-        getQueue().OnStep(GetTarget(step.Worker!.Value), Identify(task.Id, task.Request, step), report, offer);
+        queue.OnStep(GetTarget(step.Worker!.Value), Identify(task.Id, task.Request, step), report, offer);
 
     /// <summary>Returns whether a step has taken far longer than its job's steps take at another worker, or its own worker has stopped.</summary>
     public async Task<bool> IsSlowAsync(TaskEvents.Begun task, StepState step, TimeSpan age)
     {
         var own = GetTarget(step.Worker!.Value);
         SlotTarget[] names = [own, own with { Name = GetToolName(step.Step.Work) }];
-        var tracks = await getQueue().GetTrackRecordsAsync(names, Identify(task.Id, task.Request, step).Job).ConfigureAwait(false);
+        var tracks = await queue.GetTrackRecordsAsync(names, Identify(task.Id, task.Request, step).Job).ConfigureAwait(false);
         var others = tracks.Where(other => other.Key != own && other.Value.BackupAge is not null).Select(other => other.Value).ToList();
 
         // Workers that have taken a whole job leave nobody to compare with.
@@ -119,10 +118,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     }
 
     /// <inheritdoc cref="CallQueue.OnSlow"/>
-    public void ReportSlow(ToolId worker) => getQueue().OnSlow(GetTarget(worker));
+    public void ReportSlow(ToolId worker) => queue.OnSlow(GetTarget(worker));
 
     /// <inheritdoc cref="CallQueue.OnLost"/>
-    public void ReportLost(ToolId worker) => getQueue().OnLost(GetTarget(worker));
+    public void ReportLost(ToolId worker) => queue.OnLost(GetTarget(worker));
 
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)

@@ -109,7 +109,7 @@ internal static class WorkSessions
             // A restart forgets a first session that was not yet stored, but not its handler or the work that the handler pays for otherwise.
             if (canceled.IsRefused)
             {
-                services.GetCancellations().Add(session, isStored: false);
+                services.Cancellations.Add(session, isStored: false);
                 services.Registry.Get<ActorKeys.Tasks>().Tell(new TaskMessages.SessionCanceled(session), ActorRefs.NoSender);
             }
 

@@ -38,7 +38,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private static readonly ProviderFilter Connected = new(IsConnected: true);
     private readonly TaskServices _services;
     private readonly TaskNetwork _network;
-    private readonly Func<ToolSlots> _getSlots;
+    private readonly ToolSlots _slots;
     private readonly Random _random;
     private readonly long _startedAt;
     private readonly Dictionary<string, Audience> _audiences = new(StringComparer.Ordinal);
@@ -51,9 +51,9 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private WorkersState _state = new();
     private OfferBudget _offers = new();
 
-    public WorkersActor(TaskServices services, TaskNetwork network, Func<ToolSlots> getSlots, Random random)
+    public WorkersActor(TaskServices services, TaskNetwork network, ToolSlots slots, Random random)
     {
-        _getSlots = getSlots;
+        _slots = slots;
         _services = services;
         _network = network;
         _random = random;
@@ -318,7 +318,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
         foreach (var (taskType, audience) in _audiences)
         {
-            _getSlots().SetCapacity(WorkerQueues.GetToolName(taskType), _state.GetCapacity(taskType, now), audience);
+            _slots.SetCapacity(WorkerQueues.GetToolName(taskType), _state.GetCapacity(taskType, now), audience);
         }
     }
 
@@ -569,7 +569,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         FailWaitingWork(taskType);
         _providerTokens.Remove(taskType);
         _audiences.Remove(taskType);
-        _getSlots().Remove(WorkerQueues.GetToolName(taskType));
+        _slots.Remove(WorkerQueues.GetToolName(taskType));
     }
 
     private void FailWaitingWork(string taskType)

@@ -59,6 +59,6 @@ public class WorkersActorTests : LongTimeoutTestKit
         registry.Register<ActorKeys.Tools>(tools);
         registry.Register<ActorKeys.Gossip>(CreateTestProbe());
         var services = new TaskServices(registry, null!, TimeProvider.System, null!, null!);
-        return Sys.ActorOf(ActorProps.Create(() => new WorkersActor(services, null!, () => new(TimeProvider.System, null), new Random(1))));
+        return Sys.ActorOf(ActorProps.Create(() => new WorkersActor(services, null!, new(TimeProvider.System, null), new Random(1))));
     }
 }
