@@ -3,7 +3,6 @@ using Akka.Hosting;
 using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Micropayments;
@@ -89,7 +88,8 @@ public static class PeerExtensions
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddRecords();
         services.AddCircles();
-        services.AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
+        services.AddMatrix();
+        services.AddMemory(options);
         RecordKind[] kinds = [ProviderIndex.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, RingRecords.Kind, .. module.RecordKinds];
         services.AddNetwork(time =>
         {

@@ -1,4 +1,3 @@
-using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
@@ -9,46 +8,46 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>Extension methods that add the capability matrix to a peer. The capability matrix is the feature that searches and ranks tools.</summary>
-public static class MatrixExtensions
+internal static class MatrixExtensions
 {
-    /// <summary>
-    /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>. Requires the <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>, <see cref="IPeerDirectory"/> and <see cref="PublicExchange"/> services.
-    /// <c>ITrust</c>, <c>VectorStore</c> and <c>PeerSearch</c> are optional.
-    /// </summary>
+    /// <summary>Registers the services of the matrix, and of searches at other peers.</summary>
+    public static IServiceCollection AddMatrix(this IServiceCollection services) =>
+        services.AddSingleton(CreateServices).AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
+
+    /// <summary>Starts <see cref="ActorKeys.Matrix"/>, which searches and ranks tools. Requires <see cref="AddMatrix"/>.</summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, registry, resolver) =>
             {
-                var services = new MatrixServices(
-                    resolver.GetService<PeerOptions>().DataDirectory,
-                    resolver.GetService<PeerIdentity>(),
-                    resolver.GetService<TimeProvider>(),
-                    resolver.GetService<PublicExchange>(),
-                    Random.Shared,
-                    resolver.GetService<ITrust>(),
-                    resolver.GetService<VectorStore>()
-                )
-                {
-                    Directory = resolver.GetService<IPeerDirectory>(),
-                    RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
-                };
-                var matrix = system.StartChild(
-                    Component.Matrix,
-                    Supervision.RestartAfterStop(
-                        system,
-                        ActorProps.Create(() => new MatrixActor(services, registry)),
-                        "capabilities",
-                        MatrixActor.WriteFailedRefusal
-                    ),
-                    "matrix"
-                );
+                var services = resolver.GetRequiredService<MatrixServices>();
+                var props = ActorProps.Create(() => new MatrixActor(services, registry));
+                var supervisor = Supervision.RestartAfterStop(system, props, "capabilities", MatrixActor.WriteFailedRefusal);
+                var matrix = system.StartChild(Component.Matrix, supervisor, "matrix");
                 registry.Register<ActorKeys.Matrix>(matrix);
-                resolver.GetService<PeerSearch>()?.Serve(matrix);
+                resolver.GetRequiredService<PeerSearch>().Serve(matrix);
             }
         );
+
+    private static MatrixServices CreateServices(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        return new(
+            options.DataDirectory,
+            services.GetRequiredService<PeerIdentity>(),
+            services.GetRequiredService<TimeProvider>(),
+            services.GetRequiredService<PublicExchange>(),
+            services.GetRequiredService<Random>(),
+            services.GetRequiredService<ITrust>(),
+            services.GetService<VectorStore>()
+        )
+        {
+            Directory = services.GetRequiredService<IPeerDirectory>(),
+            RowWriterFactory = MatrixStore.Shared.GetWriterFactory(options, services.GetLog(typeof(MatrixStore))),
+        };
+    }
 }

@@ -1,15 +1,11 @@
 using Akka.Actor;
-using Akka.Event;
+using Akka.DependencyInjection;
 using Akka.Hosting;
-using Google.Protobuf;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Network.Indexing;
-using Hyperspace.Actors.Network.Records;
-using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -19,193 +15,61 @@ using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>Extension methods that add the distributed memory to a peer.</summary>
-public static class MemoryExtensions
+internal static class MemoryExtensions
 {
-    private const int RecordIdBytes = 32;
-    private const int MaxConcurrentCalls = 64;
-
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
-
-    /// <summary>
-    /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
-    /// Requires the <see cref="PublicExchange"/>, <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="RecordExchange"/>, <see cref="IRpc"/>,
-    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>VectorStore</c> is optional.
-    /// </summary>
-    public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
-        builder.WithActors(
-            (system, registry, resolver) =>
+    /// <summary>Registers the services that store, replicate and search notes.</summary>
+    public static IServiceCollection AddMemory(this IServiceCollection services, PeerOptions options)
+    {
+        var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
+        services.AddSingleton(_ => NoteEncryption.LoadOrCreate(options.DataDirectory));
+        services.AddStore(s => new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, s.GetLog(typeof(NoteStore)))));
+        services.AddSingleton<LocalReplicas>();
+        services.AddSingleton<ReplicaClient>();
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<RingCache>(s, options.Memory.CheckInterval));
+        services.AddSingleton(s =>
+        {
+            Func<string, double> getReputation = s.GetRequiredService<ITrust>().GetReputation;
+            return ActivatorUtilities.CreateInstance<LocalRing>(s, getReputation, options.Memory.MaxAbsence, hostsReplicas);
+        });
+        services.AddSingleton(s =>
+            ActivatorUtilities.CreateInstance<MemoryServices>(s, options.Memory, hostsReplicas, s.GetLog(typeof(MemoryServices))) with
             {
-                var options = resolver.GetService<PeerOptions>();
-                var identity = resolver.GetService<PeerIdentity>();
-                var rpc = resolver.GetService<IRpc>();
-                var network = resolver.GetService<ISwitch>();
-                var secret = NoteEncryption.LoadOrCreate(options.DataDirectory);
-                var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
-                var time = resolver.GetService<TimeProvider>();
-                var index = resolver.GetService<IIndex>();
-                var directory = resolver.GetService<IPeerDirectory>();
-                var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
-                var services = new MemoryServices(
-                    identity,
-                    resolver.GetService<HybridClock>(),
-                    time,
-                    options.Memory,
-                    hostsReplicas,
-                    store,
-                    new LocalReplicas(store, time),
-                    secret,
-                    resolver.GetService<VectorStore>(),
-                    new ReplicaClient(rpc),
-                    network,
-                    index,
-                    resolver.GetService<PublicExchange>(),
-                    new LocalRing(network, index, directory, resolver.GetService<ITrust>().GetReputation, time, options.Memory.MaxAbsence, hostsReplicas),
-                    new RingCache(index, time, options.Memory.CheckInterval),
-                    resolver.GetService<ITrafficBudget>(),
-                    directory,
-                    resolver.GetService<RecordExchange>(),
-                    Random.Shared,
-                    Logging.GetLogger(system, typeof(MemoryServices))
-                )
-                {
-                    SharedList = resolver.GetService<ISharedListEraser>(),
-                };
-                var supplies = services.Vectors is { } vectors ? new NoteVectorExchange(services.Records, identity.Keys, services.Log).Attach(vectors) : null;
-                system.CloseAfterTermination(() =>
-                {
-                    supplies?.Dispose();
-                    store.Dispose();
-                    secret.Dispose();
-                });
-                var replicaHost = system.StartChild(Component.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
-                registry.Register<ActorKeys.MemoryHolder>(replicaHost);
-                var notes = ActorProps.Create(() => new MemoryActor(services, replicaHost));
-                var supervisor = Supervision.RestartAfterStop(system, notes, "notes", MemoryActor.WriteFailedRefusal);
-                registry.Register<ActorKeys.Memory>(system.StartChild(Component.Memory, supervisor, "memory"));
-                Serve(rpc, services, replicaHost);
-                if (hostsReplicas)
-                {
-                    network.Handle(LocalRing.StorageProtocol, (_, _) => Task.CompletedTask, maxInboundPerPeer: 1);
-                }
+                Vectors = s.GetService<VectorStore>(),
+                SharedList = s.GetService<ISharedListEraser>(),
             }
         );
-
-    private static void Serve(IRpc rpc, MemoryServices services, IActorRef replicaHost)
-    {
-        var replicas = services.LocalReplicas;
-        Handle(RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, _, token) => PutAsync(request, replicaHost, token));
-        Handle(RpcMethods.MemoryMissing, MemoryMissingRequest.Parser, IsValid, (request, _, _) => Task.FromResult(replicas.FindMissing(request)));
-        Handle(RpcMethods.MemoryGet, MemoryGetRequest.Parser, IsValid, (request, caller, _) =>
-            Task.FromResult(replicas.Get(request, services.IsTrusted(caller)))
+        services.AddSingleton(s =>
+            ActivatorUtilities.CreateInstance<NoteVectorExchange>(s, s.GetRequiredService<PeerIdentity>().Keys, s.GetLog(typeof(MemoryServices)))
         );
-        Handle(RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, caller, token) =>
-            Task.FromResult(replicas.Search(request, services.IsTrusted(caller), token))
-        );
-        rpc.Handle(RpcMethods.MemoryOwn, (call, _) => GetCallerRecordsAsync(call, services.Store));
-        Handle(
-            RpcMethods.MemoryDigest,
-            MemoryDigestRequest.Parser,
-            request => request.Author.Length <= MemoryLimits.MaxNameLength,
-            (request, caller, _) => Task.FromResult(GetDigests(request.Author, request.Author == caller.ToString()))
-        );
-
-        MemoryDigestReply GetDigests(string author, bool isAuthor)
-        {
-            var reply = replicas.GetDigests(author, isAuthor);
-            if (isAuthor && reply.Vnodes.Count > 0)
-            {
-                replicaHost.Tell(new ShardMessages.AuthorSeen(author));
-            }
-
-            return reply;
-        }
-
-        // Strangers have their own concurrency limit.
-        void Handle<TRequest, TReply>(
-            string method,
-            MessageParser<TRequest> parser,
-            Predicate<TRequest> isValid,
-            Func<TRequest, PeerId, CancellationToken, Task<TReply>> handler
-        )
-            where TRequest : IMessage<TRequest>
-            where TReply : IMessage
-        {
-            var trusted = Create();
-            var strangers = Create();
-            rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
-
-            SyncService<TRequest, TReply> Create() => new(parser, isValid, handler, MaxConcurrentCalls);
-        }
+        return services.AddSingleton<MemoryRpc>();
     }
 
-    /// <summary>
-    /// Returns a page of the records that the calling peer authored. The caller's identity has already been authenticated by the libp2p connection.
-    /// </summary>
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, NoteStore store)
+    /// <summary>Starts <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods. Requires <see cref="AddMemory"/>.</summary>
+    public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) => builder.WithActors(Start);
+
+    private static void Start(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var request = MemoryOwnRequest.Parser.ParsePayload(call.Payload.Span);
-
-        var after = Convert.ToHexStringLower(request.After.Span);
-        var page = await Task.Run(() => store.GetByAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.VnodeCount), after))
-            .ConfigureAwait(false);
-        var reply = new MemoryOwnReply { Envelopes = { page.Select(held => UnsafeByteOperations.UnsafeWrap(held.Record.Bytes)) } };
-        if (page is [.., var last])
+        var services = resolver.GetRequiredService<MemoryServices>();
+        if (services.Vectors is { } vectors)
         {
-            reply.Vnode = (uint)last.Vnode;
-            reply.Id = ByteString.CopyFrom(Convert.FromHexString(last.Record.Id));
+            var supplies = resolver.GetRequiredService<NoteVectorExchange>().Attach(vectors);
+            system.CloseAfterTermination(supplies.Dispose);
         }
 
-        yield return reply.ToByteArray();
+        var replicaHost = system.StartChild(Component.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
+        registry.Register<ActorKeys.MemoryHolder>(replicaHost);
+        var notes = ActorProps.Create(() => new MemoryActor(services, replicaHost));
+        var supervisor = Supervision.RestartAfterStop(system, notes, "notes", MemoryActor.WriteFailedRefusal);
+        registry.Register<ActorKeys.Memory>(system.StartChild(Component.Memory, supervisor, "memory"));
+        resolver.GetRequiredService<MemoryRpc>().Register(replicaHost);
+        if (services.HostsReplicas)
+        {
+            services.Network.Handle(LocalRing.StorageProtocol, (_, _) => Task.CompletedTask, maxInboundPerPeer: 1);
+        }
     }
-
-    /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that it does not block them.</summary>
-    private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, IActorRef replicaHost, CancellationToken cancellationToken)
-    {
-        var records = new List<MemoryRecord>();
-        foreach (var envelope in request.Envelopes)
-        {
-            if (MemoryRecord.Open(envelope.Memory, out var reason) is not { } record)
-            {
-                return new MemoryPutReply { Code = ErrorCodes.BadEnvelope, Message = reason };
-            }
-
-            records.Add(record);
-        }
-
-        var vnode = records[0].Scope.Vnode;
-        if (records.Any(record => record.Scope.Vnode != vnode))
-        {
-            return new MemoryPutReply
-            {
-                Code = ErrorCodes.InvalidParams,
-                Message = "All records in one request must belong to the same vnode (storage partition).",
-            };
-        }
-
-        var reply = await replicaHost.AskAsync<object>(new ShardMessages.Put(vnode, records), AskTimeout, cancellationToken).ConfigureAwait(false);
-        return reply is Refusal refusal ? new MemoryPutReply { Code = refusal.Code, Message = refusal.Message } : new MemoryPutReply();
-    }
-
-    private static bool IsValid(MemoryPutRequest request) => request.Envelopes.Count is > 0 and <= MemoryLimits.MaxRecordsPerPut;
-
-    private static bool IsValid(MemoryMissingRequest request) =>
-        request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == RecordIdBytes);
-
-    private static bool IsValid(MemoryGetRequest request) => request.Vnode < MemoryLimits.VnodeCount && request.Id.Length == RecordIdBytes;
-
-    private static bool IsValid(MemoryRecallRequest request) =>
-        request.Terms.Count <= MemoryLimits.MaxTerms
-        && request.Prefixes.Count <= MemoryLimits.MaxPrefixes
-        && request.Prefixes.All(prefix => prefix >> MemoryLimits.PrefixBits == 0)
-        && request.Uncounted.Count <= MemoryLimits.VnodeCount
-        && request.Uncounted.All(vnode => vnode < MemoryLimits.VnodeCount)
-        && request.Terms.Distinct().Count() == request.Terms.Count
-        && request.Limit is > 0 and <= 2 * MemoryLimits.MaxResults
-        && request.Tags.Count <= MemoryLimits.MaxTags;
 }

@@ -22,7 +22,6 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Store">Stores the replicas that this peer hosts.</param>
 /// <param name="LocalReplicas">The records and search index of the vnodes that this peer hosts.</param>
 /// <param name="Encryption">Encrypts and decrypts private notes.</param>
-/// <param name="Vectors">The embeddings, or null if no model is available.</param>
 /// <param name="Replicas">The client for calling replica peers.</param>
 /// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
 /// <param name="Index">The index, which stores ring records and term lists.</param>
@@ -43,7 +42,6 @@ internal sealed record MemoryServices(
     NoteStore Store,
     LocalReplicas LocalReplicas,
     NoteEncryption Encryption,
-    VectorStore? Vectors,
     ReplicaClient Replicas,
     ISwitch Network,
     IIndex Index,
@@ -59,6 +57,9 @@ internal sealed record MemoryServices(
 {
     /// <summary>The timeout for a request to an actor or another peer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The embeddings, or null if no model is available.</summary>
+    public VectorStore? Vectors { get; init; }
 
     /// <summary>Erases deleted notes from the list of shared data, or null if the peer has no such list.</summary>
     public ISharedListEraser? SharedList { get; init; }
