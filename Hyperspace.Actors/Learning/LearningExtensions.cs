@@ -1,4 +1,3 @@
-using System.Reflection;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -55,7 +54,11 @@ public static class LearningExtensions
                 (_, registry, resolver) =>
                     _ =>
                         ActorProps.Create(() =>
-                            new FollowedTaskTypesActor(registry, resolver.GetService<PublicExchange>(), resolver.GetService<PeerOptions>().Share)
+                            new FollowedTaskTypesActor(
+                                registry,
+                                resolver.GetRequiredService<PublicExchange>(),
+                                resolver.GetRequiredService<PeerOptions>().Share
+                            )
                         ),
                 _ => FollowedTaskTypesActor.EntityId
             )
@@ -67,12 +70,12 @@ public static class LearningExtensions
 
     private static Func<string, Props> StartExamples(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var runs = resolver.GetService<TrajectoryServices>();
-        var store = resolver.GetService<IRunStore>();
-        var copies = resolver.GetService<RunCopies>();
-        var inventory = resolver.GetService<RunInventory>();
-        var changes = resolver.GetService<RunFile>().Changes;
-        var maxBytes = resolver.GetService<PeerOptions>().Learning.MemoryBudgetBytes;
+        var runs = resolver.GetRequiredService<TrajectoryServices>();
+        var store = resolver.GetRequiredService<IRunStore>();
+        var copies = resolver.GetRequiredService<RunCopies>();
+        var inventory = resolver.GetRequiredService<RunInventory>();
+        var changes = resolver.GetRequiredService<RunFile>().Changes;
+        var maxBytes = resolver.GetRequiredService<PeerOptions>().Learning.MemoryBudgetBytes;
         var memoryBudget = system.StartChild(Component.Learning, ActorProps.Create(() => new MemoryBudgetActor(maxBytes)), "working-sets");
         return taskType =>
             ActorProps.Create(() => new TrajectoryActor(new(taskType, store, copies, inventory, changes, runs.Access.Directory), runs, memoryBudget));
@@ -80,15 +83,15 @@ public static class LearningExtensions
 
     private static Func<string, Props> StartReflectors(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var runs = resolver.GetService<TrajectoryServices>();
-        var options = resolver.GetService<PeerOptions>().Learning;
+        var runs = resolver.GetRequiredService<TrajectoryServices>();
+        var options = resolver.GetRequiredService<PeerOptions>().Learning;
         var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
-        var selector = resolver.GetService<LessonSelector>();
-        var lessons = resolver.GetService<LessonProjection>();
-        var store = resolver.GetService<IRunStore>();
-        var writer = new LessonWriter(registry.Get<LearningKeys.Curators>());
-        var outcomes = resolver.GetService<LessonOutcomes>();
-        var budget = new ReflectionBudget(runs.Records, options.MaxReflectionTokens);
+        var selector = resolver.GetRequiredService<LessonSelector>();
+        var lessons = resolver.GetRequiredService<LessonProjection>();
+        var store = resolver.GetRequiredService<IRunStore>();
+        var writer = resolver.GetRequiredService<LessonWriter>();
+        var outcomes = resolver.GetRequiredService<LessonOutcomes>();
+        var budget = resolver.GetRequiredService<ReflectionBudget>();
         return taskType =>
             ActorProps.Create(() =>
             {
@@ -106,39 +109,38 @@ public static class LearningExtensions
 
     private static void StartRunStore(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
-        system.CloseAfterTermination(resolver.GetService<RunCopies>().Dispose);
-        system.CloseAfterTermination(resolver.GetService<RunFile>().Dispose);
+        system.CloseAfterTermination(resolver.GetRequiredService<FeedbackExchange>().Dispose);
+        system.CloseAfterTermination(resolver.GetRequiredService<RunCopies>().Dispose);
+        system.CloseAfterTermination(resolver.GetRequiredService<RunFile>().Dispose);
         registry.Register<LearningKeys.RunStore>(system.StartChild(Component.Learning, resolver.Props<RunStoreActor>(), "runs"));
     }
 
     private static Func<string, Props> StartCurators(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var lessons = resolver.GetService<LessonProjection>();
+        var lessons = resolver.GetRequiredService<LessonProjection>();
         system.CloseAfterTermination(lessons.Dispose);
-        var runEntries = resolver.GetService<RunEntries>();
-        var catalog = resolver.GetService<LessonCatalog>();
+        var runEntries = resolver.GetRequiredService<RunEntries>();
+        var catalog = resolver.GetRequiredService<LessonCatalog>();
         catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
 
-        var runs = resolver.GetService<TrajectoryServices>();
+        var runs = resolver.GetRequiredService<TrajectoryServices>();
         return taskType =>
             ActorProps.Create(() =>
-                new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<IRunStore>(), registry.Get<LearningKeys.Followed>(), registry)
+                new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetRequiredService<IRunStore>(), registry.Get<LearningKeys.Followed>(), registry)
             );
     }
 
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
         var curators = registry.Get<LearningKeys.Curators>();
-        var lessons = resolver.GetService<LessonProjection>();
-        var playbooks = resolver.GetService<PlaybookInventory>();
-        var contexts = ActivatorUtilities.CreateInstance<RunContexts>(resolver.GetService<IServiceProvider>(), registry.Get<LearningKeys.Examples>());
-        var learning = resolver.Props<LearningActor>(contexts);
+        var lessons = resolver.GetRequiredService<LessonProjection>();
+        var playbooks = resolver.GetRequiredService<PlaybookInventory>();
+        var learning = resolver.Props<LearningActor>(resolver.GetRequiredService<RunContexts>());
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
         lessons.Attach(curators);
         if (PeerCluster.For(system) is { } cluster)
         {
-            resolver.GetService<LeaderAgents>().Register(cluster.Inbound);
+            resolver.GetRequiredService<LeaderAgents>().Register(cluster.Inbound);
         }
 
         system.EventStream.Subscribe(registry.Get<LearningKeys.Reflectors>(), typeof(CallRepaired));
@@ -153,7 +155,7 @@ public static class LearningExtensions
             counter.Add(system, () => playbooks.ListLoaded(ProjectScope.Unrestricted).Select(playbook => (playbook.TaskType, measure(playbook.Holdout))));
     }
 
-    /// <summary>Registers the run store and its users.</summary>
+    /// <summary>Registers the run store and its users. The container calls only public constructors, so a type with an internal one has a factory.</summary>
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(s => new RunFile(s.GetRequiredService<PeerOptions>().DataDirectory));
@@ -174,19 +176,51 @@ public static class LearningExtensions
         services.AddSingleton<TaskPlaybooks>().AddSingleton<ITaskPlaybooks>(s => s.GetRequiredService<TaskPlaybooks>());
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
-        services.AddSingleton(s => ActivatorUtilities.CreateInstance<LeaderAgents>(s));
+        services.AddSingleton<LeaderAgents>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));
-        services.AddSingleton(s => Create<RunInventory>(s, Runs(s).Self));
-        services.AddSingleton(s => Create<ReviewDesk>(s));
-        services.AddSingleton(s => Create<RunEraser>(s));
+        services.AddSingleton(s => new RunInventory(
+            Runs(s).Self,
+            Log(s),
+            s.GetRequiredService<RunCopies>(),
+            s.GetRequiredService<RecordStore>(),
+            s.GetRequiredService<IPeerDirectory>()
+        ));
+        services.AddSingleton(s => new ReviewDesk(
+            Log(s),
+            s.GetRequiredService<RunInventory>(),
+            s.GetRequiredService<UnreviewedTasks>(),
+            s.GetRequiredService<FeedbackIntake>()
+        ));
+        services.AddSingleton(s => new RunEraser(
+            Log(s),
+            s.GetRequiredService<RunInventory>(),
+            s.GetRequiredService<RunCopies>(),
+            s.GetRequiredService<RunEffects>(),
+            s.GetRequiredService<IRunTraces>(),
+            s.GetRequiredService<FeedbackRecords>(),
+            s.GetServices<IErasureParticipant>(),
+            Runs(s)
+        ));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
         {
             Reflects = s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens > 0,
         });
-        services.AddSingleton(s => Create<ContextBuilder>(s, new HoldoutGroups(Log(s)), s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0));
+        services.AddSingleton(s => new ContextBuilder(
+            s.GetRequiredService<LessonSelector>(),
+            s.GetRequiredService<LessonCatalog>(),
+            s.GetRequiredService<IPeerDirectory>(),
+            new HoldoutGroups(Log(s)),
+            s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
+            s.GetRequiredService<TimeProvider>()
+        ));
         services.AddSingleton<RunRater>().AddSingleton<FeedbackRecords>().AddSingleton<FeedbackExchange>();
         services.AddSingleton<LocalLeader>().AddSingleton<ILeaderState>(s => s.GetRequiredService<LocalLeader>());
-        services.AddSingleton(s => Create<AgentService>(s, s.GetRequiredService<LocalLeader>()));
+        services.AddSingleton(s => new AgentService(
+            s.GetRequiredService<RunRecorder>(),
+            s.GetRequiredService<RunRater>(),
+            s.GetRequiredService<LocalLeader>(),
+            s.GetRequiredService<ILogger<AgentService>>()
+        ));
 
         static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
         static LessonProjection View(IServiceProvider provider) => provider.GetRequiredService<LessonProjection>();
@@ -200,14 +234,24 @@ public static class LearningExtensions
         AddRuns(services);
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<ContextLog>(s, s.GetRequiredService<RunFile>().Database));
         services.AddSingleton(s =>
-            Create<LessonProjection>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<ILogger<LessonProjection>>())
+            ActivatorUtilities.CreateInstance<LessonProjection>(
+                s,
+                s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+                s.GetRequiredService<ILogger<LessonProjection>>()
+            )
         );
         services.AddSingleton<RunEntries>();
-        services.AddSingleton(s => Create<LessonSubscriptions>(s));
+        services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonProjection>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
+        services.AddSingleton<RunContexts>();
+        services.AddSingleton<LessonWriter>();
+        services.AddSingleton(s => new ReflectionBudget(
+            s.GetRequiredService<RecordExchange>(),
+            s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens
+        ));
         services.AddSingleton<HookAdvisor>();
-        services.AddSingleton(s => Create<LessonInventory>(s));
+        services.AddSingleton(s => new LessonInventory(Catalog(s), Directory(s)));
         services.AddSingleton(s => new RecallSearch(
             s.GetRequiredService<LessonCatalog>(),
             s.GetRequiredService<IPeerDirectory>(),
@@ -215,19 +259,21 @@ public static class LearningExtensions
             s.GetService<VectorStore>(),
             s.GetService<ILogger<RecallSearch>>()
         ));
-        services.AddSingleton(s => Create<LessonSelector>(s));
-        services.AddSingleton(s => Create<LessonConflicts>(s));
-        services.AddSingleton(s => Create<LessonOutcomes>(s));
+        services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Directory(s)));
+        services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Directory(s)));
+        services.AddSingleton(s => new LessonOutcomes(
+            s.GetRequiredService<OutcomeLog>(),
+            s.GetRequiredService<UsageLog>(),
+            Catalog(s),
+            Directory(s),
+            Search(s),
+            s.GetRequiredService<ErrorLog>()
+        ));
         return services;
-    }
 
-    /// <summary>Calls a type's constructor with the given arguments, and services for the others. The container calls only public constructors.</summary>
-    private static T Create<T>(IServiceProvider services, params object[] given)
-    {
-        var constructor = typeof(T).GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Single();
-        var types = constructor.GetParameters().Select(parameter => parameter.ParameterType);
-        var arguments = types.Select(type => Array.Find(given, type.IsInstanceOfType) ?? services.GetRequiredService(type));
-        return (T)constructor.Invoke(BindingFlags.DoNotWrapExceptions, binder: null, [.. arguments], culture: null);
+        static LessonCatalog Catalog(IServiceProvider provider) => provider.GetRequiredService<LessonCatalog>();
+        static IPeerDirectory Directory(IServiceProvider provider) => provider.GetRequiredService<IPeerDirectory>();
+        static RecallSearch Search(IServiceProvider provider) => provider.GetRequiredService<RecallSearch>();
     }
 
     private static TrajectoryServices CreateRunServices(IServiceProvider services)

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
@@ -17,7 +18,7 @@ namespace Hyperspace.Actors.Learning.Delivery.Contexts;
 
 /// <summary>Adds example runs and strangers' lessons to the lessons of <see cref="ContextBuilder"/>, for a program. This type is thread-safe.</summary>
 internal sealed class RunContexts(
-    IActorRef runs,
+    IReadOnlyActorRegistry registry,
     TrajectoryServices services,
     ContextBuilder builder,
     LessonSelector selector,
@@ -86,6 +87,7 @@ internal sealed class RunContexts(
     {
         try
         {
+            var runs = registry.Get<LearningKeys.Examples>();
             var reply = await runs.AskAsync<object>(new TrajectoryMessages.GetWorkingSet(taskType), LoadTimeout).ConfigureAwait(false);
             return reply is TrajectoryMessages.WorkingSet all
                 ? new TrajectoryMessages.WorkingSet(services.Access.SelectTrusted(all.BestFirst, scope))
