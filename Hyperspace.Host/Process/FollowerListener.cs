@@ -40,7 +40,7 @@ internal sealed class FollowerListener : IDisposable
     )
     {
         var backend = new AgentBackend(() => agents.For(RequestScope.Caller.Pass!), directory, registry);
-        var methods = ApiMethods.ForEveryRun(backend, directory, () => RequestScope.Caller.Pass!.Warnings);
+        var methods = new EveryRunMethods(backend, directory, () => RequestScope.Caller.Pass!.Warnings).All();
         _agents = agents;
         _dispatcher = new(
             methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),

@@ -373,12 +373,12 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<PassIssuer>(s => s.GetRequiredService<AgentAudiences>().IssuePass);
         services.AddSingleton<ResponseResolver>(s => s.GetRequiredService<ProviderIdStore>().FindRun);
         services.AddSingleton<SharingFindings>();
-        services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
-        services.AddSingleton<LessonMethods>().AddSingleton<SellerLessonMethods>().AddSingleton<TaskTypeMethods>().AddSingleton<LessonStats>();
+        services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<UnapprovedText>();
+        services.AddSingleton<SellerLessonMethods>().AddSingleton<LessonStats>().AddApiMethods();
         services.AddSingleton<NetworkMonitor>();
         services.AddSingleton<StorageReport>();
         services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
-        services.AddSingleton<NodeMethods>().AddSingleton<GracefulStop>().AddSingleton<ClientFiles>().AddSingleton<FileEndpoint>();
+        services.AddSingleton<GracefulStop>().AddSingleton<ClientFiles>().AddSingleton<FileEndpoint>();
         services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
         services.AddSingleton<AkkaRemoteServer>();
         services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);

@@ -9,12 +9,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>bridge.*</c> API methods for A2A agents.</summary>
-internal static class A2aMethods
+internal sealed class A2aMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
 {
     // Fetching an agent card can require trying two URLs.
     private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(25);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
+    public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(
                 async (Dto.BridgeAnnounceA2AAgent request, CancellationToken ct) =>

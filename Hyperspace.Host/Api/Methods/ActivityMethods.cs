@@ -8,7 +8,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>node.watch</c> API method.</summary>
-internal sealed class ActivityMethods(ActorSystem system, ISwitch network, TimeProvider time)
+internal sealed class ActivityMethods(ActorSystem system, ISwitch network, TimeProvider time) : IApiMethods
 {
     // The leading space prevents a collision with a gossip.subscribe topic.
     private const string SubscriptionKey = " node.watch";

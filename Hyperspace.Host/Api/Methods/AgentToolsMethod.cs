@@ -13,7 +13,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.tools</c>.</summary>
-internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directory, CachedTools cached)
+internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directory, CachedTools cached) : IApiMethods
 {
     // Model providers accept 64 characters, and a suffix takes nine.
     private const int MaxNameLength = 55;
@@ -21,7 +21,7 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
     private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
 
-    public ApiMethod Create() => ApiMethod.Create((Dto.AgentTools request, CancellationToken ct) => ListAsync(request, ct));
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.AgentTools request, CancellationToken ct) => ListAsync(request, ct))];
 
     private static string GetFunctionName(Dto.Tool tool) =>
         string.Concat(tool.Name.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));

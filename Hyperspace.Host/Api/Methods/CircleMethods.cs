@@ -11,7 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
-internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, LessonInventory lessons, ScopedTokens tokens)
+internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, LessonInventory lessons, ScopedTokens tokens) : IApiMethods
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);

@@ -15,7 +15,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods.</summary>
-internal static class FetchMethods
+internal sealed class FetchMethods(PeerActors actors, FileStore store, TimeProvider time) : IApiMethods
 {
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MaxRequests = 8;
@@ -30,7 +30,7 @@ internal static class FetchMethods
     private static readonly TimeSpan DefaultTransferWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, FileStore store, TimeProvider time) =>
+    public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(
                 async (Dto.MicropaymentsFetch request, CancellationToken ct) =>
@@ -46,10 +46,10 @@ internal static class FetchMethods
                         request.IdempotencyKey ?? CreateIdempotencyKey(),
                         ToTimeout(request.TimeoutMs)
                     );
-                    return await FetchAsync(actors, store, fetch with { BodyFile = file }, ct);
+                    return await FetchAsync(fetch with { BodyFile = file }, ct);
                 }
             ),
-            ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, store, time, request, ct)),
+            ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(request, ct)),
         ];
 
     // The seller would be paid for a reference that it cannot read.
@@ -60,13 +60,7 @@ internal static class FetchMethods
 
     private static TimeSpan ToTimeout(int? milliseconds) => milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : ToolCommands.DefaultTimeout;
 
-    private static async Task<Dto.SessionSettlement> SettleAsync(
-        PeerActors actors,
-        FileStore store,
-        TimeProvider time,
-        Dto.BridgeSettleMpp request,
-        CancellationToken ct
-    )
+    private async Task<Dto.SessionSettlement> SettleAsync(Dto.BridgeSettleMpp request, CancellationToken ct)
     {
         // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
         var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
@@ -81,7 +75,7 @@ internal static class FetchMethods
 
         var problems = debts.Problems.ConvertAll(problem => problem.Message);
         var wait = request.TimeoutMs is null ? DefaultTransferWait : timeout;
-        if (request.Url is null && await WaitForTransfersAsync(debts, problems, wait, time, ct) is { } settlement)
+        if (request.Url is null && await WaitForTransfersAsync(debts, problems, wait, ct) is { } settlement)
         {
             return settlement;
         }
@@ -95,19 +89,13 @@ internal static class FetchMethods
             return failure is null ? new("none", 0, [], null, []) : throw JsonRpcException.FromRefusal(failure);
         }
 
-        var response = await FetchAsync(actors, store, fetch with { MaxPrice = max, Timeout = timeout }, ct);
+        var response = await FetchAsync(fetch with { MaxPrice = max, Timeout = timeout }, ct);
         var paidAmount = response.Payment == Paid ? response.Receipt!.Amount : 0;
         return new Dto.SessionSettlement(response.Payment, paidAmount, [], response, problems);
     }
 
     /// <summary>Waits until no transfer is pending or the time is up. Returns null if there are no transfers.</summary>
-    private static async Task<Dto.SessionSettlement?> WaitForTransfersAsync(
-        SessionDebts debts,
-        List<string> problems,
-        TimeSpan wait,
-        TimeProvider time,
-        CancellationToken ct
-    )
+    private async Task<Dto.SessionSettlement?> WaitForTransfersAsync(SessionDebts debts, List<string> problems, TimeSpan wait, CancellationToken ct)
     {
         var started = time.GetTimestamp();
         while (await debts.GetTransfersAsync() is { Count: > 0 } transfers)
@@ -134,7 +122,7 @@ internal static class FetchMethods
             _ => Paid,
         };
 
-    private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FileStore store, FetchCommands.Fetch fetch, CancellationToken cancellationToken)
+    private async Task<Dto.Fetched> FetchAsync(FetchCommands.Fetch fetch, CancellationToken cancellationToken)
     {
         FileRef[] sent = fetch.BodyFile is { } body ? [body] : [];
         using var pin = store.Pin(sent);

@@ -9,11 +9,11 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>gossip.*</c> API methods.</summary>
-internal static class GossipMethods
+internal sealed class GossipMethods(PeerActors actors, ActorSystem system) : IApiMethods
 {
     private static readonly TimeSpan SubscribeTimeout = TimeSpan.FromSeconds(10);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
+    public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(
                 async (Dto.GossipPublish request, CancellationToken ct) =>
@@ -30,7 +30,7 @@ internal static class GossipMethods
                 {
                     var socket = RequireConnection(client);
                     var gossip = await actors.GetAsync<ActorKeys.Gossip>(ct);
-                    await socket.Subscriptions.AddAsync(request.Topic, () => RelayAsync(system, gossip, request.Topic, socket));
+                    await socket.Subscriptions.AddAsync(request.Topic, () => RelayAsync(gossip, request.Topic, socket));
                     return new Dto.Subscription(request.Topic);
                 }
             ),
@@ -46,7 +46,7 @@ internal static class GossipMethods
             "Subscriptions require a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'."
         );
 
-    private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotificationSink client)
+    private async Task<IDisposable> RelayAsync(IActorRef gossip, string topic, INotificationSink client)
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var relay = new RelayHandle(

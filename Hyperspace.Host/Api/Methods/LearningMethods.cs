@@ -14,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPeerDirectory directory, RecallSearch search)
+internal sealed class LearningMethods(PeerActors actors, IPeerDirectory directory, RecallSearch search) : IApiMethods
 {
     public IEnumerable<ApiMethod> All() =>
         [

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;
@@ -10,7 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>ledger.*</c> API methods for the double-entry ledger. Debits are positive and credits are negative.</summary>
-internal static class LedgerMethods
+internal sealed class LedgerMethods(PeerActors actors, PeerIdentity identity) : IApiMethods
 {
     // A decimal can hold this many digits plus six decimal places.
     private const int MaxDigits = 22;
@@ -18,23 +19,23 @@ internal static class LedgerMethods
     // An audit rereads the whole journal.
     private static readonly TimeSpan AuditTimeout = TimeSpan.FromMinutes(10);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LedgerBalances request, CancellationToken ct) => GetBalancesAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerStatement request, CancellationToken ct) => GetStatementAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerLines request, CancellationToken ct) => GetLinesAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerAudit request, CancellationToken ct) => AuditAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerIncome request, CancellationToken ct) => GetIncomeAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerToday _, CancellationToken ct) => GetTodayAsync(actors, ct)),
-            ApiMethod.Create((Dto.LedgerSettlements request, CancellationToken ct) => GetSettlementsAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerCloseRound _, CancellationToken ct) => CloseRoundAsync(actors, ct)),
-            ApiMethod.Create((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
-            ApiMethod.Create((Dto.LedgerLimit request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
-            ApiMethod.Create((Dto.LedgerReceived request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
-            ApiMethod.Create((Dto.LedgerPaid request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
+            ApiMethod.Create((Dto.LedgerBalances request, CancellationToken ct) => GetBalancesAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerStatement request, CancellationToken ct) => GetStatementAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerLines request, CancellationToken ct) => GetLinesAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerAudit request, CancellationToken ct) => AuditAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerIncome request, CancellationToken ct) => GetIncomeAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerToday _, CancellationToken ct) => GetTodayAsync(ct)),
+            ApiMethod.Create((Dto.LedgerSettlements request, CancellationToken ct) => GetSettlementsAsync(request, ct)),
+            ApiMethod.Create((Dto.LedgerCloseRound _, CancellationToken ct) => CloseRoundAsync(ct)),
+            ApiMethod.Create((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(ToCommand(request), ct)),
+            ApiMethod.Create((Dto.LedgerLimit request, CancellationToken ct) => CreditAsync(ToCommand(request), ct)),
+            ApiMethod.Create((Dto.LedgerReceived request, CancellationToken ct) => CreditAsync(ToCommand(request), ct)),
+            ApiMethod.Create((Dto.LedgerPaid request, CancellationToken ct) => CreditAsync(ToCommand(request), ct)),
         ];
 
-    private static async Task<Dto.AccountBalances> GetBalancesAsync(PeerActors actors, Dto.LedgerBalances request, CancellationToken ct)
+    private async Task<Dto.AccountBalances> GetBalancesAsync(Dto.LedgerBalances request, CancellationToken ct)
     {
         var query = new LedgerCommands.GetBalances(request.Prefix, request.After, request.Limit);
         var page = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(query, cancellationToken: ct);
@@ -48,28 +49,28 @@ internal static class LedgerMethods
         return new Dto.AccountBalances(balances, page.Next);
     }
 
-    private static async Task<Dto.AccountStatement> GetStatementAsync(PeerActors actors, Dto.LedgerStatement request, CancellationToken ct)
+    private async Task<Dto.AccountStatement> GetStatementAsync(Dto.LedgerStatement request, CancellationToken ct)
     {
         var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit, request.Latest);
         var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
         return new Dto.AccountStatement(statement.Account, ApiResults.MapAll(statement.Lines, ToApi), FormatCursor(statement.Next));
     }
 
-    private static async Task<Dto.LedgerLinePage> GetLinesAsync(PeerActors actors, Dto.LedgerLines request, CancellationToken ct)
+    private async Task<Dto.LedgerLinePage> GetLinesAsync(Dto.LedgerLines request, CancellationToken ct)
     {
         var query = new LedgerCommands.GetLines(ParseCursor(request.After), request.Limit);
         var page = await actors.AskAsync<ActorKeys.Ledger, LedgerLines>(query, cancellationToken: ct);
         return new Dto.LedgerLinePage(ApiResults.MapAll(page.Lines, ToApi), FormatCursor(page.Next), page.Compacted);
     }
 
-    private static async Task<Dto.Audit> AuditAsync(PeerActors actors, Dto.LedgerAudit request, CancellationToken ct)
+    private async Task<Dto.Audit> AuditAsync(Dto.LedgerAudit request, CancellationToken ct)
     {
         var audit = await actors.AskAsync<ActorKeys.Ledger, LedgerAudit>(new LedgerCommands.Audit(request.Account), AuditTimeout, ct);
         var skipped = ApiResults.MapAll(audit.Skipped, s => new Dto.SkippedEvents(s.Manifest, s.Count));
         return new Dto.Audit(audit.Ok, audit.Events, audit.Entries, audit.Channels, audit.Busy, skipped, audit.Differences);
     }
 
-    private static async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(PeerActors actors, Dto.LedgerIncome request, CancellationToken ct)
+    private async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(Dto.LedgerIncome request, CancellationToken ct)
     {
         var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
         var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit, RequestScope.Caller.ProviderId, request.Until, request.Spending);
@@ -85,10 +86,10 @@ internal static class LedgerMethods
         ));
     }
 
-    private static async Task<Dto.DailyUsage> GetTodayAsync(PeerActors actors, CancellationToken ct) =>
+    private async Task<Dto.DailyUsage> GetTodayAsync(CancellationToken ct) =>
         ToApi(await actors.AskAsync<ActorKeys.Quotas, QuotaUsage>(new QuotaCommands.Get(), cancellationToken: ct));
 
-    private static async Task<Dto.Settlements> GetSettlementsAsync(PeerActors actors, Dto.LedgerSettlements request, CancellationToken ct)
+    private async Task<Dto.Settlements> GetSettlementsAsync(Dto.LedgerSettlements request, CancellationToken ct)
     {
         var settlements = await actors.AskAsync<ActorKeys.Ledger, LedgerSettlements>(
             new LedgerCommands.GetSettlements(request.Round, request.PeerId is { } peer ? PeerIdParameter.Normalize(peer, "peerId") : null),
@@ -101,28 +102,28 @@ internal static class LedgerMethods
         );
     }
 
-    private static async Task<Dto.Settlement> CloseRoundAsync(PeerActors actors, CancellationToken ct) =>
+    private async Task<Dto.Settlement> CloseRoundAsync(CancellationToken ct) =>
         ToApi(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct));
 
-    private static CreditCommands.Get ToCommand(Dto.LedgerCredit request, PeerId self) => new(ParseCounterparty(request.Peer, self));
+    private CreditCommands.Get ToCommand(Dto.LedgerCredit request) => new(ParseCounterparty(request.Peer));
 
-    private static CreditCommands.SetLimit ToCommand(Dto.LedgerLimit request, PeerId self) =>
-        new(ParseCounterparty(request.Peer, self), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency));
+    private CreditCommands.SetLimit ToCommand(Dto.LedgerLimit request) =>
+        new(ParseCounterparty(request.Peer), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency));
 
-    private static CreditCommands.RecordPayment ToCommand(Dto.LedgerReceived request, PeerId self) =>
-        new(ParseCounterparty(request.Peer, self), request.Amount.ToAmount(request.Currency), IsReceived: true, request.Reference, request.Memo);
+    private CreditCommands.RecordPayment ToCommand(Dto.LedgerReceived request) =>
+        new(ParseCounterparty(request.Peer), request.Amount.ToAmount(request.Currency), IsReceived: true, request.Reference, request.Memo);
 
-    private static CreditCommands.RecordPayment ToCommand(Dto.LedgerPaid request, PeerId self) =>
-        new(ParseCounterparty(request.Peer, self), request.Amount.ToAmount(request.Currency), IsReceived: false, request.Reference, request.Memo);
+    private CreditCommands.RecordPayment ToCommand(Dto.LedgerPaid request) =>
+        new(ParseCounterparty(request.Peer), request.Amount.ToAmount(request.Currency), IsReceived: false, request.Reference, request.Memo);
 
-    private static async Task<IReadOnlyList<Dto.Credit>> CreditAsync(PeerActors actors, object command, CancellationToken cancellationToken) =>
+    private async Task<IReadOnlyList<Dto.Credit>> CreditAsync(object command, CancellationToken cancellationToken) =>
         ApiResults.MapAll((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, ToApi);
 
     /// <summary>Parses a counterparty's peer id. Rejects this peer's own id, because a peer cannot owe itself.</summary>
-    private static string ParseCounterparty(string text, PeerId self)
+    private string ParseCounterparty(string text)
     {
         var peer = PeerIdParameter.Normalize(text, "peer");
-        if (peer != self.ToString())
+        if (peer != identity.PeerId.ToString())
         {
             return peer;
         }

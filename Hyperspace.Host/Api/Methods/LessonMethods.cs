@@ -23,7 +23,7 @@ internal sealed class LessonMethods(
     OutcomeLog outcomes,
     SellerLessonMethods sellers,
     HookAdvisor hooks
-)
+) : IApiMethods
 {
     public IEnumerable<ApiMethod> All() =>
         [

@@ -6,11 +6,11 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>lessons.poll</c> API method. The caller holds the cursor, so it stays valid after a restart or a failover.</summary>
-internal sealed class LessonPollMethod(LessonSelector selector, LessonResults lessons, IPeerDirectory directory, TimeProvider time)
+internal sealed class LessonPollMethod(LessonSelector selector, LessonResults lessons, IPeerDirectory directory, TimeProvider time) : IApiMethods
 {
     private const int MaxLessons = 100;
 
-    public ApiMethod Create() => ApiMethod.Create((Dto.LessonsPoll request, CancellationToken ct) => PollAsync(request, ct));
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LessonsPoll request, CancellationToken ct) => PollAsync(request, ct))];
 
     private async Task<IReadOnlyList<Dto.Lesson>> PollAsync(Dto.LessonsPoll request, CancellationToken cancellationToken)
     {

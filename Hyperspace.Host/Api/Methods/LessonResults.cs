@@ -24,7 +24,7 @@ internal sealed class LessonResults(
     LessonOutcomes outcomes,
     UsageLog usage,
     LessonConflicts conflicts
-)
+) : IApiMethods
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;

@@ -12,18 +12,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
-internal static class MatrixMethods
+internal sealed class MatrixMethods(PeerActors actors, IPeerDirectory directory, PeerOptions options, PeerSearch peers, ApiSearch api, SkillMethods skills)
+    : IApiMethods
 {
-    public static IEnumerable<ApiMethod> All(
-        PeerActors actors,
-        IPeerDirectory directory,
-        PeerOptions options,
-        PeerSearch peers,
-        ApiSearch api,
-        SkillMethods skills
-    ) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.MatrixSearch request, CancellationToken ct) => SearchAsync(request, actors, options, peers, api, skills, ct)),
+            ApiMethod.Create((Dto.MatrixSearch request, CancellationToken ct) => SearchAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.MatrixRegister request, CancellationToken ct) =>
                 {
@@ -69,15 +63,7 @@ internal static class MatrixMethods
                 && (request.Audience is not null || directory.GetRequestScope() is { IsPrivateProject: false, UnlistedCheckout: null })
         );
 
-    private static async Task<IReadOnlyList<Dto.Hit>> SearchAsync(
-        Dto.MatrixSearch request,
-        PeerActors actors,
-        PeerOptions options,
-        PeerSearch peers,
-        ApiSearch api,
-        SkillMethods skills,
-        CancellationToken ct
-    )
+    private async Task<IReadOnlyList<Dto.Hit>> SearchAsync(Dto.MatrixSearch request, CancellationToken ct)
     {
         var isVisible = await skills.PrepareSearchAsync();
         var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };

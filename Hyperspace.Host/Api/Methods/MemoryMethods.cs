@@ -10,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>memory.*</c> API methods.</summary>
-internal static class MemoryMethods
+internal sealed class MemoryMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
 {
     private const string DuplicateNotice = "The note already exists, so nothing was stored.";
     private const string HeldRemedy =
@@ -20,16 +20,16 @@ internal static class MemoryMethods
     // Each unresponsive replica adds a wait of a few seconds.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.MemoryStore request, CancellationToken ct) => StoreAsync(actors, directory, request, ct)),
-            ApiMethod.Create((Dto.MemoryRecall request, CancellationToken ct) => RecallAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryGet request, CancellationToken ct) => GetAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryList request, CancellationToken ct) => ListAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryForget request, CancellationToken ct) => ForgetAsync(actors, directory, request, ct)),
-            ApiMethod.Create((Dto.MemoryExport request, CancellationToken ct) => ExportAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryRestore request, CancellationToken ct) => RestoreAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryGetStatus _, CancellationToken ct) => GetStatusAsync(actors, ct)),
+            ApiMethod.Create((Dto.MemoryStore request, CancellationToken ct) => StoreAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryRecall request, CancellationToken ct) => RecallAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryGet request, CancellationToken ct) => GetAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryList request, CancellationToken ct) => ListAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryForget request, CancellationToken ct) => ForgetAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryExport request, CancellationToken ct) => ExportAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryRestore request, CancellationToken ct) => RestoreAsync(request, ct)),
+            ApiMethod.Create((Dto.MemoryGetStatus _, CancellationToken ct) => GetStatusAsync(ct)),
         ];
 
     /// <summary>Converts a note to a <c>memory.recall</c> result.</summary>
@@ -48,7 +48,7 @@ internal static class MemoryMethods
             OutsideText.GetName(note.Origin)
         );
 
-    private static async Task<IReadOnlyList<Dto.RecalledMemory>> RecallAsync(PeerActors actors, Dto.MemoryRecall request, CancellationToken ct)
+    private async Task<IReadOnlyList<Dto.RecalledMemory>> RecallAsync(Dto.MemoryRecall request, CancellationToken ct)
     {
         var command = new MemoryCommands.Recall(
             request.Query,
@@ -63,17 +63,17 @@ internal static class MemoryMethods
         return ApiResults.MapAll(found.Notes, ToRecalledMemory);
     }
 
-    private static async Task<Dto.KeptMemory> GetAsync(PeerActors actors, Dto.MemoryGet request, CancellationToken ct) =>
+    private async Task<Dto.KeptMemory> GetAsync(Dto.MemoryGet request, CancellationToken ct) =>
         ToApi(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct));
 
-    private static async Task<IReadOnlyList<Dto.KeptMemory>> ListAsync(PeerActors actors, Dto.MemoryList request, CancellationToken ct)
+    private async Task<IReadOnlyList<Dto.KeptMemory>> ListAsync(Dto.MemoryList request, CancellationToken ct)
     {
         var list = new MemoryCommands.List(request.SessionId, request.Before, request.Limit) { IncludesMembers = !request.Mine };
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, cancellationToken: ct);
         return ApiResults.MapAll(found.Notes, ToApi);
     }
 
-    private static async Task<Dto.ForgottenMemories> ForgetAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryForget request, CancellationToken ct)
+    private async Task<Dto.ForgottenMemories> ForgetAsync(Dto.MemoryForget request, CancellationToken ct)
     {
         var forget = new MemoryCommands.Forget(request.Id, request.SessionId, request.All)
         {
@@ -85,7 +85,7 @@ internal static class MemoryMethods
         return new Dto.ForgottenMemories(forgotten.Count, forgotten.KeptCount > 0 ? notice : null);
     }
 
-    private static async Task<Dto.ExportedMemories> ExportAsync(PeerActors actors, Dto.MemoryExport request, CancellationToken ct)
+    private async Task<Dto.ExportedMemories> ExportAsync(Dto.MemoryExport request, CancellationToken ct)
     {
         var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
@@ -104,19 +104,19 @@ internal static class MemoryMethods
         );
     }
 
-    private static async Task<Dto.RestoredMemories> RestoreAsync(PeerActors actors, Dto.MemoryRestore request, CancellationToken ct)
+    private async Task<Dto.RestoredMemories> RestoreAsync(Dto.MemoryRestore request, CancellationToken ct)
     {
         var restored = await actors.AskAsync<ActorKeys.Memory, MemoriesRestored>(new MemoryCommands.Restore(request.Key), Timeout, ct);
         return new Dto.RestoredMemories(restored.Count);
     }
 
-    private static async Task<Dto.MemoryState> GetStatusAsync(PeerActors actors, CancellationToken ct)
+    private async Task<Dto.MemoryState> GetStatusAsync(CancellationToken ct)
     {
         var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
         return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers, status.Searchable, status.Indexed);
     }
 
-    private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
+    private async Task<Dto.StoredMemory> StoreAsync(Dto.MemoryStore request, CancellationToken ct)
     {
         var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
         if (audience.IsPrivate && request.Owner is { } owner && RequestScope.Caller.IsOwner)

@@ -16,7 +16,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>micropayments.channel.*</c> API methods for outgoing and incoming payment channels.</summary>
-internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory, ScopedTokens tokens)
+internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory, ScopedTokens tokens) : IApiMethods
 {
     private const int MaxCachedKeys = 10_000;
     private const int HandleBytes = 8;

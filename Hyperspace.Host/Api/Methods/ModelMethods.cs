@@ -10,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>models.*</c> API methods.</summary>
-internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, IServiceProvider services)
+internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, IServiceProvider services) : IApiMethods
 {
     // Selling waits for the backend to list its models.
     private static readonly TimeSpan SellTimeout = TimeSpan.FromMinutes(2);

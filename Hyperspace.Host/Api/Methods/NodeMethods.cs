@@ -2,7 +2,6 @@ using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
@@ -40,7 +39,7 @@ internal sealed class NodeMethods(
     Func<Dto.AkkaListener?> getAkkaListener,
     GracefulStop stop,
     TimeProvider time
-)
+) : IApiMethods
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);

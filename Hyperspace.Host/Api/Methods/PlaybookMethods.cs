@@ -13,6 +13,7 @@ namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>playbook.*</c> API methods.</summary>
 internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playbooks, ContextBuilder builder, TaskTypeMethods taskTypes, LessonStats stats)
+    : IApiMethods
 {
     public IEnumerable<ApiMethod> All() =>
         [

@@ -19,6 +19,7 @@ namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>learning.recall</c> API method.</summary>
 internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonSelector selector, LessonResults lessons, RunInventory runs)
+    : IApiMethods
 {
     private const string LessonKind = "lesson";
     private const string RunKind = "run";

@@ -8,7 +8,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the methods by which an adapter lends its model to the reflector.</summary>
-internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory directory)
+internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
 {
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LearningEndReflection request, CancellationToken ct) => EndAsync(request, ct))];
 

@@ -8,7 +8,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods for the repositories of the request's circle.</summary>
-internal sealed class RepositoryMethods(RepositoryLists repositories, IPeerDirectory directory, SharingFindings findings)
+internal sealed class RepositoryMethods(RepositoryLists repositories, IPeerDirectory directory, SharingFindings findings) : IApiMethods
 {
     public IEnumerable<ApiMethod> All() =>
         [

@@ -8,15 +8,15 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>reputation.*</c> API methods.</summary>
-internal static class ReputationMethods
+internal sealed class ReputationMethods(PeerActors actors) : IApiMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create(async (Dto.ReputationGet request, CancellationToken ct) => ToApi(await GetAsync(actors, request.PeerId, ct))),
+            ApiMethod.Create(async (Dto.ReputationGet request, CancellationToken ct) => ToApi(await GetAsync(request.PeerId, ct))),
             ApiMethod.Create(
                 async (Dto.ReputationExplain request, CancellationToken ct) =>
                 {
-                    var view = await GetAsync(actors, request.PeerId, ct);
+                    var view = await GetAsync(request.PeerId, ct);
                     return ToApi(view) with { Reasons = ApiResults.MapAll(view.Reasons, r => new Dto.ReputationReason(r.Kind, r.For, r.Against, r.Text)) };
                 }
             ),
@@ -36,7 +36,7 @@ internal static class ReputationMethods
             ),
         ];
 
-    private static Task<ReputationView> GetAsync(PeerActors actors, string peerId, CancellationToken cancellationToken) =>
+    private Task<ReputationView> GetAsync(string peerId, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Reputation, ReputationView>(
             new ReputationCommands.Get(PeerIdParameter.Normalize(peerId, "peerId")),
             cancellationToken: cancellationToken

@@ -22,7 +22,7 @@ internal sealed class ReviewMethods(
     UnapprovedText unapproved,
     LessonMethods lessons,
     SellerLessonMethods sellers
-)
+) : IApiMethods
 {
     private const int MinPrefixLength = 6;
     private const int LessonIdLength = 32;

@@ -14,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>review.*</c> API methods. With <c>learning.feedback</c>, they are all that a reviewer's link allows.</summary>
-internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory)
+internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxTaskLength = 200;
     private const int MaxReplacements = 32;

@@ -25,7 +25,7 @@ internal sealed class RunMethods(
     PlaybookInventory playbooks,
     LessonResults lessons,
     IPeerDirectory directory
-)
+) : IApiMethods
 {
     private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";

@@ -8,7 +8,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>shared.list</c> API method.</summary>
-internal sealed class SharedMethods(SharedLog log, IPeerDirectory directory)
+internal sealed class SharedMethods(SharedLog log, IPeerDirectory directory) : IApiMethods
 {
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.SharedList request, CancellationToken ct) => Task.Run(() => List(request), ct))];
 

@@ -26,7 +26,7 @@ internal sealed class SkillMethods(
     OutcomeLog outcomes,
     UsageLog usage,
     CircleModeration moderation
-)
+) : IApiMethods
 {
     private const int MaxDescriptionLength = 1024;
     private const int MinHashPrefixLength = 8;

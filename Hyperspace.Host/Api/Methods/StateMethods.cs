@@ -14,35 +14,31 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>state.*</c> and <c>guard.*</c> API methods.</summary>
-internal static class StateMethods
+internal sealed class StateMethods(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) : IApiMethods
 {
     private const int MaxScanned = 200;
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(actors, system, request, ct))),
+            ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(request, ct))),
             ApiMethod.Create(
                 async (Dto.StateGet request, CancellationToken ct) =>
-                    await ToApiAsync(actors, await actors.GetStepsAsync(request.SessionId, request.From, ct), request.TaskText, ct)
+                    await ToApiAsync(await actors.GetStepsAsync(request.SessionId, request.From, ct), request.TaskText, ct)
             ),
-            ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
-            ApiMethod.Create(
-                async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(actors, await EndAsync(actors, request, ct), readsTasks: true, ct)
-            ),
-            ApiMethod.Create(
-                async (Dto.StateCancel request, CancellationToken ct) => await ToApiAsync(actors, await CancelAsync(actors, request, ct), readsTasks: true, ct)
-            ),
-            ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(request.Limit, ct)),
+            ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(await EndAsync(request, ct), readsTasks: true, ct)),
+            ApiMethod.Create(async (Dto.StateCancel request, CancellationToken ct) => await ToApiAsync(await CancelAsync(request, ct), readsTasks: true, ct)),
+            ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(request, ct)),
         ];
 
-    private static async Task<Dto.Session> ToApiAsync(PeerActors actors, SessionView session, bool readsTasks, CancellationToken ct) =>
+    private async Task<Dto.Session> ToApiAsync(SessionView session, bool readsTasks, CancellationToken ct) =>
         ApiResults.From(
             readsTasks && session.Trace.Any(step => step.Kind == StepKinds.Task)
                 ? await TaskText.ResolveAsync(session, await actors.GetAsync<ActorKeys.Tasks>(ct), ct)
                 : session
         );
 
-    private static Task<SessionView> BeginAsync(PeerActors actors, ActorSystem system, Dto.StateBegin request, CancellationToken ct)
+    private Task<SessionView> BeginAsync(Dto.StateBegin request, CancellationToken ct)
     {
         var max = request.Budget.ToLimit(null);
         var id = request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(actors.Scope.Partition + key)) : system.NewSessionId();
@@ -54,13 +50,7 @@ internal static class StateMethods
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct);
     }
 
-    private static async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(
-        PeerActors actors,
-        IPeerDirectory directory,
-        PeerOptions options,
-        int limit,
-        CancellationToken ct
-    )
+    private async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(int limit, CancellationToken ct)
     {
         // The journal does not index sessions by scope, so more are read if some may be left out.
         var isShared = directory.HasOtherScopes();
@@ -72,16 +62,16 @@ internal static class StateMethods
         return ApiResults.MapAll(visible.Take(limit), ToListedSession);
     }
 
-    private static Task<SessionView> EndAsync(PeerActors actors, Dto.StateEnd request, CancellationToken ct)
+    private Task<SessionView> EndAsync(Dto.StateEnd request, CancellationToken ct)
     {
         var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText(), request.From);
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct);
     }
 
-    private static Task<SessionView> CancelAsync(PeerActors actors, Dto.StateCancel request, CancellationToken ct) =>
+    private Task<SessionView> CancelAsync(Dto.StateCancel request, CancellationToken ct) =>
         actors.AskAsync<ActorKeys.Tasks, SessionView>(new TaskCommands.CancelSession(new(request.SessionId), request.From), PeerActors.TaskTimeout, ct);
 
-    private static async Task<Dto.GuardVerdict> CheckAsync(PeerActors actors, Dto.GuardCheck request, CancellationToken ct)
+    private async Task<Dto.GuardVerdict> CheckAsync(Dto.GuardCheck request, CancellationToken ct)
     {
         var session = await actors.GetSessionAsync(request.SessionId, ct);
         var check = new SessionCommands.Check(new SessionId(request.SessionId), request.Operation, request.EstimatedCost.ToAmount(session.Budget.Max.Currency));
@@ -102,6 +92,14 @@ internal static class StateMethods
             ApiResults.From(session.Tasks!)
         );
 
+    /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>
+    public static string DeriveSessionId(string idempotencyKey) =>
+        "ses_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(idempotencyKey)).AsSpan(0, 16));
+}
+
+/// <summary>Extension methods that read a session for an API method.</summary>
+internal static class SessionQueries
+{
     /// <summary>Returns a session's current state, without its trace.</summary>
     public static Task<SessionView> GetSessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
         actors.GetStepsAsync(sessionId, SessionCommands.NoSteps, cancellationToken);
@@ -116,8 +114,4 @@ internal static class StateMethods
         var get = new SessionCommands.Get(new SessionId(sessionId), SessionCommands.NoSteps, WithTotals: true);
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(get, cancellationToken: cancellationToken);
     }
-
-    /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>
-    public static string DeriveSessionId(string idempotencyKey) =>
-        "ses_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(idempotencyKey)).AsSpan(0, 16));
 }

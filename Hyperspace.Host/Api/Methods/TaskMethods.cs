@@ -31,8 +31,8 @@ internal sealed class TaskMethods(
     IPeerDirectory directory,
     AgentService agents,
     SkillMethods skills,
-    ShareMode shareMode
-)
+    PeerOptions options
+) : IApiMethods
 {
     private const int TaskIdBytes = 16;
     private const int MaxConcurrentReads = 32;
@@ -164,7 +164,7 @@ internal sealed class TaskMethods(
         var audience = workers switch
         {
             { IsPublic: false } => workers,
-            _ when directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared => shared,
+            _ when directory.GetSharingAudience(actors.Scope, options.Share) is { IsPrivate: false } shared => shared,
             _ => null,
         };
 

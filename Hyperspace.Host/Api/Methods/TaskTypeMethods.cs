@@ -22,9 +22,9 @@ internal sealed class TaskTypeMethods(
     LessonInventory inventory,
     RunInventory runs,
     LessonSubscriptions subscriptions
-)
+) : IApiMethods
 {
-    public ApiMethod Create() => ApiMethod.Create((Dto.LearningFollow request, CancellationToken ct) => FollowAsync(request, ct));
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LearningFollow request, CancellationToken ct) => FollowAsync(request, ct))];
 
     /// <summary>
     /// Lists the task types that this peer or its circles use. Unless the request is limited to trusted types, also lists the types whose gossip topics

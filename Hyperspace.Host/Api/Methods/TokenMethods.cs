@@ -26,7 +26,7 @@ internal sealed class TokenMethods(
     TaskTypeMethods learning,
     LessonInventory lessons,
     ReviewDesk desk
-)
+) : IApiMethods
 {
     private const decimal DefaultLimitUsdc = 1;
     private const int LinkSuffixLength = 8;

@@ -25,7 +25,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>tool.*</c> and <c>bridge.*</c> API methods.</summary>
-internal static class ToolMethods
+internal sealed class ToolMethods(
+    PeerActors actors,
+    ActorSystem system,
+    IPeerDirectory directory,
+    InterruptedCalls calls,
+    CachedTools cached,
+    VectorStore? vectors = null
+) : IApiMethods
 {
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StdioStartTimeout = TimeSpan.FromMinutes(5);
@@ -36,16 +43,9 @@ internal static class ToolMethods
     // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    public static IEnumerable<ApiMethod> All(
-        PeerActors actors,
-        ActorSystem system,
-        IPeerDirectory directory,
-        VectorStore? vectors,
-        InterruptedCalls calls,
-        CachedTools cached
-    ) =>
+    public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.ToolRegister request, CancellationToken ct) => RegisterAsync(request, actors, directory, ct)),
+            ApiMethod.Create((Dto.ToolRegister request, CancellationToken ct) => RegisterAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.ToolUnregister request, CancellationToken ct) =>
                 {
@@ -68,7 +68,7 @@ internal static class ToolMethods
                     var tools = request.IncludeCircles
                         ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
                         : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct)).Tools;
-                    var served = await CountServedAsync(actors, ct);
+                    var served = await CountServedAsync(ct);
                     return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool =>
                         ApiResults.From(tool, directory) with
                         {
@@ -85,11 +85,8 @@ internal static class ToolMethods
                     return ApiResults.MapAll(history.Calls, call => ToApi(call, directory));
                 }
             ),
-            ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, actors, directory, vectors, ct)),
-            ApiMethod.Create(
-                (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
-                    InvokeAsync(request, client, actors, system, directory, calls, cached, ct)
-            ),
+            ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, ct)),
+            ApiMethod.Create((Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) => InvokeAsync(request, client, ct)),
             ApiMethod.Create(
                 async (Dto.ToolCancel request, CancellationToken _) =>
                 {
@@ -100,8 +97,8 @@ internal static class ToolMethods
             ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
             ),
-            ApiMethod.Create((Dto.ToolRecover request, CancellationToken ct) => RecoverAsync(request, actors, system, ct)),
-            ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, actors, directory, ct)),
+            ApiMethod.Create((Dto.ToolRecover request, CancellationToken ct) => RecoverAsync(request, ct)),
+            ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
                 {
@@ -112,7 +109,7 @@ internal static class ToolMethods
             ),
         ];
 
-    private static async Task<Dto.ToolOffer> RegisterAsync(Dto.ToolRegister request, PeerActors actors, IPeerDirectory directory, CancellationToken ct)
+    private async Task<Dto.ToolOffer> RegisterAsync(Dto.ToolRegister request, CancellationToken ct)
     {
         var definition = new ToolDefinition(
             request.Name,
@@ -131,13 +128,7 @@ internal static class ToolMethods
         return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct), directory);
     }
 
-    private static async Task<Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>> DiscoverAsync(
-        Dto.ToolDiscover request,
-        PeerActors actors,
-        IPeerDirectory directory,
-        VectorStore? vectors,
-        CancellationToken ct
-    )
+    private async Task<Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>> DiscoverAsync(Dto.ToolDiscover request, CancellationToken ct)
     {
         await (vectors?.PrepareDiscoveryAsync(request.Query, actors.Scope) ?? Task.CompletedTask).WaitAsync(ct);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
@@ -167,7 +158,7 @@ internal static class ToolMethods
     }
 
     // A tool's list must not depend on the call history, whose failure the peer's health already reports.
-    private static async Task<Dictionary<string, ServedCount>> CountServedAsync(PeerActors actors, CancellationToken ct)
+    private async Task<Dictionary<string, ServedCount>> CountServedAsync(CancellationToken ct)
     {
         var history = await actors.GetAsync<ActorKeys.CallHistory>(ct);
         var counts = await history.AskEntityAsync<ServedCounts>(new CountServedCalls(), PeerActors.TaskTimeout, cancellationToken: ct);
@@ -177,16 +168,7 @@ internal static class ToolMethods
     private static Dto.ToolLoad? ToLoad((int Busy, int Slots, int Waiting)? load, ServedCount? served) =>
         load is var (busy, slots, waiting) ? new(busy, slots, waiting, served?.Completed ?? 0, served?.Failed ?? 0) : null;
 
-    private static async Task<Dto.ToolResult> InvokeAsync(
-        Dto.ToolInvoke request,
-        INotificationSink? client,
-        PeerActors actors,
-        ActorSystem system,
-        IPeerDirectory directory,
-        InterruptedCalls calls,
-        CachedTools cached,
-        CancellationToken ct
-    )
+    private async Task<Dto.ToolResult> InvokeAsync(Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct)
     {
         var timeout = request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : ToolCommands.DefaultTimeout;
         var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
@@ -236,12 +218,7 @@ internal static class ToolMethods
         }
     }
 
-    private static async Task<Dto.BridgedTools> RegisterMcpServerAsync(
-        Dto.BridgeRegisterMcpServer request,
-        PeerActors actors,
-        IPeerDirectory directory,
-        CancellationToken ct
-    )
+    private async Task<Dto.BridgedTools> RegisterMcpServerAsync(Dto.BridgeRegisterMcpServer request, CancellationToken ct)
     {
         var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
         var command = ToCommand(request, directory, isCommand);
@@ -332,7 +309,7 @@ internal static class ToolMethods
         return Path.TrimEndingDirectorySeparator(folder);
     }
 
-    private static async Task<Dto.ToolResult> RecoverAsync(Dto.ToolRecover request, PeerActors actors, ActorSystem system, CancellationToken ct)
+    private async Task<Dto.ToolResult> RecoverAsync(Dto.ToolRecover request, CancellationToken ct)
     {
         SessionView session;
         try

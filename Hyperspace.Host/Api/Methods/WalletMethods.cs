@@ -16,7 +16,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>wallet.*</c> methods for balances and chains. Chain settings come only from the file, never from a request.</summary>
-internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, PeerOptions options, PeerIdentity identity, ActorSystem system)
+internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, PeerOptions options, PeerIdentity identity, ActorSystem system) : IApiMethods
 {
     private readonly Lock _reloading = new();
 

@@ -10,12 +10,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods for token transfers and debt payments.</summary>
-internal static class WalletTransferMethods
+internal sealed class WalletTransferMethods(PeerActors actors) : IApiMethods
 {
     // The actor queries the chain, the facilitator and the creditors before it replies.
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(
                 async (Dto.WalletSend request, CancellationToken ct) =>

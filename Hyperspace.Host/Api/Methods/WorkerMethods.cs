@@ -17,7 +17,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files)
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files) : IApiMethods
 {
     private const int DefaultConcurrency = 1;
 
