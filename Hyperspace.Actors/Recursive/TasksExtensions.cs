@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
@@ -27,6 +28,7 @@ public static class TasksExtensions
     /// <summary>Registers the services that run and serve tasks.</summary>
     internal static IServiceCollection AddTasks(this IServiceCollection services, PeerOptions options)
     {
+        services.AddSingleton<PeerTasks>();
         services.AddSingleton<TaskServices>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<TaskNetwork>(s, CancelOnTermination(s.GetRequiredService<ActorSystem>())));
         services.AddStore(s => new TaskArchive(options.DataDirectory, TaskArchive.Shared.GetWriterFactory(options, s.GetLog(typeof(TaskArchive)))));

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.State;
 
 /// <summary>Reads and redacts the long inputs and outputs of tasks, to which a trace only refers.</summary>
-public static class TaskText
+internal static class TaskText
 {
     private const string Reference = TraceStep.TaskReference;
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);

@@ -68,8 +68,11 @@ public static class ActorKeys
     /// <summary>The actor that stores this peer's share of the notes in the distributed memory (<c>MemoryCommands.Grant</c>).</summary>
     public sealed class MemoryHolder;
 
-    /// <summary>The actor that runs and lists tasks (<c>TaskCommands</c>), and applies each <c>Judgement</c>.</summary>
-    public sealed class Tasks;
+    /// <summary>
+    /// The actor that runs and lists tasks (<c>TaskCommands</c>), and applies each <c>Judgement</c>. Its replies precede the sync of the journal, so endpoints
+    /// use <c>PeerTasks</c> instead.
+    /// </summary>
+    internal sealed class Tasks;
 
     /// <summary>The actor that manages the local agents that serve tasks (<c>WorkerCommands</c>).</summary>
     public sealed class Workers;

@@ -5,9 +5,7 @@ using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
-using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
@@ -30,21 +28,13 @@ internal sealed class PeerActors(
     OutsideText outside,
     RepositoryLists repositories,
     FileStore files,
-    ActorSystem system
+    PeerTasks tasks
 )
 {
-    /// <summary>The time for which a request that starts or reads a task waits for a slow component.</summary>
-    public static readonly TimeSpan TaskTimeout = TimeSpan.FromMinutes(10);
-
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The time for which a search waits for its result, which may need the embedding model to load.</summary>
     public static readonly TimeSpan SearchTimeout = VectorStore.MaxExplicitWait + DefaultTimeout;
-
-    private static readonly Refusal NoResponse = new(
-        ErrorCodes.Timeout,
-        "A component of the peer did not respond to the request in time. Try again, or check the peer's log."
-    );
 
     /// <summary>The scope of the current request.</summary>
     public ProjectScope Scope => directory.GetRequestScope();
@@ -59,10 +49,7 @@ internal sealed class PeerActors(
         return outside.ForWriting(RequestScope.Caller, Scope, audience);
     }
 
-    /// <summary>
-    /// Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's. A reply about a task
-    /// returns once the state that it shows is on disk.
-    /// </summary>
+    /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's.</summary>
     public async Task<TReply> AskAsync<TKey, TReply>(
         object message,
         TimeSpan? timeout = null,
@@ -70,39 +57,39 @@ internal sealed class PeerActors(
         ProjectScope? scope = null
     )
     {
-        var reply = await AskUnsyncedAsync<TKey, TReply>(message, timeout, cancellationToken, scope);
-        if (typeof(TKey) == typeof(ActorKeys.Tasks))
-        {
-            ThrowIfRefused(await JournalSync.RunAsync(system).WaitAsync(cancellationToken));
-        }
-
-        return reply;
+        message = Restrict(message, scope);
+        await AdmitFilesAsync(message);
+        var actor = await registry.GetAsync<TKey>(cancellationToken);
+        var reply = await actor.AskEntityAsync<object>(message, timeout ?? DefaultTimeout, static (_, _) => PeerTasks.NoResponse, cancellationToken);
+        return Read<TReply>(message, reply.ToMessage());
     }
 
-    /// <summary>Like <see cref="AskAsync"/>, for a reply that the client does not receive.</summary>
-    public async Task<TReply> AskUnsyncedAsync<TKey, TReply>(
+    /// <summary>Sends a message to the tasks, and returns its typed reply once the state that it shows is on disk.</summary>
+    public Task<TReply> AskTasksAsync<TReply>(object message, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        AskTasksAsync<TReply>(tasks.AskAsync, message, timeout, cancellationToken);
+
+    /// <summary>Sends a message to the tasks, for a view that the client does not receive.</summary>
+    public Task<TaskView> AskTasksUnsyncedAsync(object message, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        AskTasksAsync<TaskView>(tasks.AskUnsyncedAsync, message, timeout, cancellationToken);
+
+    /// <summary>Applies a score from 0 to 1 to some work. A session can have thousands of tasks, so this waits as long as for a task.</summary>
+    public Task<JudgementApplied> JudgeAsync(JudgedWork work, double score, CancellationToken cancellationToken) =>
+        AskTasksAsync<JudgementApplied>(new Judgement(work, score), PeerTasks.MaxWait, cancellationToken);
+
+    /// <summary>Returns the actor that is registered under a key.</summary>
+    public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
+
+    private async Task<TReply> AskTasksAsync<TReply>(
+        Func<object, TimeSpan, CancellationToken, Task<Reply<object>>> ask,
         object message,
-        TimeSpan? timeout = null,
-        CancellationToken cancellationToken = default,
-        ProjectScope? scope = null
+        TimeSpan? timeout,
+        CancellationToken cancellationToken
     )
     {
-        await AuthorizeTaskCommandAsync<TKey>(message, cancellationToken);
-        message = Restrict(message, scope);
-        ThrowIfRefused(
-            message switch
-            {
-                TaskCommands.Run run => await files.AdmitAsync(run, Scope),
-                WorkerCommands.Complete result when FileRef.FindAll(result.Output) is { Count: > 0 } sent && files.Validate(sent, Scope) is { } denied =>
-                    denied with
-                    {
-                        Code = ErrorCodes.InvalidParams,
-                    },
-                _ => null,
-            }
-        );
-        var actor = await registry.GetAsync<TKey>(cancellationToken);
-        var reply = (await SendAsync(actor, message, timeout ?? DefaultTimeout, cancellationToken)).ToMessage();
+        await AuthorizeTaskCommandAsync(message, cancellationToken);
+        message = Restrict(message, scope: null);
+        await AdmitFilesAsync(message);
+        var reply = (await ask(message, timeout ?? DefaultTimeout, cancellationToken)).ToMessage();
 
         // A2A and the Agent Protocol return tasks without an API method.
         if (reply is TaskView task)
@@ -111,7 +98,24 @@ internal sealed class PeerActors(
             reply = await AddPreviewAsync(task);
         }
 
-        return reply switch
+        return Read<TReply>(message, reply);
+    }
+
+    /// <summary>Checks that the caller may send the files that a message names.</summary>
+    private async ValueTask AdmitFilesAsync(object message)
+    {
+        if (message is TaskCommands.Run run)
+        {
+            ThrowIfRefused(await files.AdmitAsync(run, Scope));
+        }
+        else if (message is WorkerCommands.Complete result && FileRef.FindAll(result.Output) is { Count: > 0 } sent)
+        {
+            ThrowIfRefused(files.Validate(sent, Scope) is { } denied ? denied with { Code = ErrorCodes.InvalidParams } : null);
+        }
+    }
+
+    private TReply Read<TReply>(object message, object reply) =>
+        reply switch
         {
             TaskView view when !Scope.Owns(view.Request.Tenant) => throw JsonRpcException.FromRefusal(
                 new Refusal(ErrorCodes.NotFound, "The task was not found. A token can use only the tasks of its own tenant.")
@@ -119,31 +123,8 @@ internal sealed class PeerActors(
             TaskView view when !Scope.Includes(view.Request.Owner) => throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.NotFound, "The task")),
             TReply expected => expected,
             Refusal refusal => throw JsonRpcException.FromRefusal(refusal),
-            _ => throw new InvalidOperationException(
-                $"{typeof(TKey).Name} replied to {message.GetType().Name} with {reply.GetType().Name} instead of {typeof(TReply).Name}."
-            ),
+            _ => throw new InvalidOperationException($"The reply to {message.GetType().Name} was {reply.GetType().Name} instead of {typeof(TReply).Name}."),
         };
-    }
-
-    /// <summary>Applies a score from 0 to 1 to some work. A session can have thousands of tasks, so this waits as long as for a task.</summary>
-    public Task<JudgementApplied> JudgeAsync(JudgedWork work, double score, CancellationToken cancellationToken) =>
-        AskAsync<ActorKeys.Tasks, JudgementApplied>(new Judgement(work, score), TaskTimeout, cancellationToken);
-
-    /// <summary>Returns the actor that is registered under a key.</summary>
-    public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
-
-    // A task keeps running on a slow peer, so a timeout would report a failure for work that is then paid.
-    private static async Task<Reply<object>> SendAsync(IActorRef actor, object message, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        for (var waited = timeout; ; waited += timeout)
-        {
-            var reply = await actor.AskEntityAsync<object>(message, timeout, static (_, _) => NoResponse, cancellationToken);
-            if (reply.Refusal != NoResponse || message is not (TaskCommands.Run or TaskCommands.Get) || waited >= TaskTimeout)
-            {
-                return reply;
-            }
-        }
-    }
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
@@ -164,12 +145,12 @@ internal sealed class PeerActors(
             }
             : task;
 
-    private async Task AuthorizeTaskCommandAsync<TKey>(object message, CancellationToken cancellationToken)
+    private async Task AuthorizeTaskCommandAsync(object message, CancellationToken cancellationToken)
     {
         if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
         {
             // The reply shows whether the task is in the scope, before the command changes it.
-            var current = await AskUnsyncedAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+            var current = await AskTasksUnsyncedAsync(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
             if (message is TaskCommands.Answer or TaskCommands.Cancel)
             {
                 RequireOwnTask(current.Request);

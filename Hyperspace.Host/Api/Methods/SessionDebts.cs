@@ -108,7 +108,7 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
             if (step.Kind == StepKinds.Task)
             {
                 // The session lists a task's payees itself once no refund is pending.
-                var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(step.Name)), cancellationToken: cancellationToken);
+                var task = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(new(step.Name)), cancellationToken: cancellationToken);
                 costs.AddRange(await GetCostsAsync(await actors.GetTotalsAsync(task.Account.Value, cancellationToken)));
                 continue;
             }

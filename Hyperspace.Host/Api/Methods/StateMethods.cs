@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.State;
@@ -14,7 +15,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>state.*</c> and <c>guard.*</c> API methods.</summary>
-internal sealed class StateMethods(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) : IApiMethods
+internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, IPeerDirectory directory, PeerOptions options, ActorSystem system) : IApiMethods
 {
     private const int MaxScanned = 200;
 
@@ -31,12 +32,15 @@ internal sealed class StateMethods(PeerActors actors, IPeerDirectory directory, 
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(request, ct)),
         ];
 
-    private async Task<Dto.Session> ToApiAsync(SessionView session, bool readsTasks, CancellationToken ct) =>
-        ApiResults.From(
-            readsTasks && session.Trace.Any(step => step.Kind == StepKinds.Task)
-                ? await TaskText.ResolveAsync(session, await actors.GetAsync<ActorKeys.Tasks>(ct), ct)
-                : session
-        );
+    private async Task<Dto.Session> ToApiAsync(SessionView session, bool readsTasks, CancellationToken ct)
+    {
+        if (readsTasks && session.Trace.Any(step => step.Kind == StepKinds.Task))
+        {
+            session = await tasks.AddTextAsync(session, ct);
+        }
+
+        return ApiResults.From(session);
+    }
 
     private Task<SessionView> BeginAsync(Dto.StateBegin request, CancellationToken ct)
     {
@@ -69,7 +73,7 @@ internal sealed class StateMethods(PeerActors actors, IPeerDirectory directory, 
     }
 
     private Task<SessionView> CancelAsync(Dto.StateCancel request, CancellationToken ct) =>
-        actors.AskAsync<ActorKeys.Tasks, SessionView>(new TaskCommands.CancelSession(new(request.SessionId), request.From), PeerActors.TaskTimeout, ct);
+        actors.AskTasksAsync<SessionView>(new TaskCommands.CancelSession(new(request.SessionId), request.From), PeerTasks.MaxWait, ct);
 
     private async Task<Dto.GuardVerdict> CheckAsync(Dto.GuardCheck request, CancellationToken ct)
     {

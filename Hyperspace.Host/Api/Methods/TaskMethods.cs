@@ -27,6 +27,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
 internal sealed class TaskMethods(
     PeerActors actors,
+    PeerTasks peerTasks,
     ActorSystem system,
     IPeerDirectory directory,
     AgentService agents,
@@ -183,7 +184,7 @@ internal sealed class TaskMethods(
         TaskId? before = request.Before is { } id ? new TaskId(id) : null;
         WorkStatus? status = request.Status is null ? null : Enum.GetValues<WorkStatus>().First(known => FormatStatus(known) == request.Status);
         var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status);
-        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
+        var listed = await actors.AskTasksAsync<TaskList>(list, cancellationToken: cancellationToken);
         var tasks = listed.Tasks.Select(t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt));
         if (status != WorkStatus.Failed)
         {
@@ -209,7 +210,7 @@ internal sealed class TaskMethods(
     private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken cancellationToken)
     {
         // The read is first, because it refuses a task outside the caller's scope.
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
+        var task = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
         var isReviewer = RunMethods.IsReviewer(request.By);
         if (RequestScope.Caller.Kind == CallerKind.McpClient)
         {
@@ -241,7 +242,7 @@ internal sealed class TaskMethods(
     private async Task<Dto.TaskResult> CancelAsync(Dto.RecursiveCancel request, CancellationToken cancellationToken)
     {
         var command = new TaskCommands.Cancel(new TaskId(request.TaskId));
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: cancellationToken);
+        var task = await actors.AskTasksAsync<TaskView>(command, cancellationToken: cancellationToken);
         return ToApi(task);
     }
 
@@ -253,7 +254,7 @@ internal sealed class TaskMethods(
             IncludesTrustedPeers = request.Audience is null && !actors.Scope.IsPrivateProject,
             SkillIds = [.. await skills.ListSearchableAsync()],
         };
-        var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, cancellationToken);
+        var planned = await actors.AskTasksAsync<TaskPlanned>(plan, PlanTimeout, cancellationToken);
         return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
     }
 
@@ -274,7 +275,7 @@ internal sealed class TaskMethods(
         if (request.SessionId is { } id)
         {
             var get = new SessionCommands.Get(new(id), SessionCommands.NoSteps);
-            var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerActors.TaskTimeout, cancellationToken);
+            var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerTasks.MaxWait, cancellationToken);
             currency = session.Budget.Max.Currency.Code;
             if (request.ExpectedTasks is { } total && !session.Id.IsAccount())
             {
@@ -310,8 +311,8 @@ internal sealed class TaskMethods(
         var run = new TaskCommands.Run(taskId, taskRequest);
         var receivesOnlyResult = request.Wait && client is null;
         var task = receivesOnlyResult
-            ? await actors.AskUnsyncedAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken)
-            : await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
+            ? await actors.AskTasksUnsyncedAsync(run, BeginTimeout, cancellationToken)
+            : await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
         return ToApi(request.Wait ? await WaitInHandlerAsync(request, task, client, cancellationToken) : task);
     }
 
@@ -338,7 +339,7 @@ internal sealed class TaskMethods(
 
     private async Task<Dto.TaskResult> GetAsync(Dto.RecursiveGet request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: cancellationToken);
+        var task = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: cancellationToken);
         if (request.Wait)
         {
             task = await WaitAsync(task, client, cancellationToken);
@@ -356,7 +357,7 @@ internal sealed class TaskMethods(
         {
             CanApprove = actors.Scope.TokenId is null,
         };
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
+        var task = await actors.AskTasksAsync<TaskView>(answer, BeginTimeout, cancellationToken);
         if (request.Wait)
         {
             task = await WaitAsync(task, client, cancellationToken);
@@ -422,19 +423,19 @@ internal sealed class TaskMethods(
             Sharing = earlier.Request.Sharing with { Audience = earlier.Request.RunAudience },
         };
         var run = new TaskCommands.Run(GetSuccessorId(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
-        return await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
+        return await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
     }
 
     // Follows the chain of resumed tasks to its end.
     private async Task<TaskView> FindLatestAsync(TaskId id, CancellationToken cancellationToken)
     {
-        var latest = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
+        var latest = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
         while (true)
         {
             try
             {
                 var get = new TaskCommands.Get(GetSuccessorId(latest.Id));
-                latest = await actors.AskAsync<ActorKeys.Tasks, TaskView>(get, cancellationToken: cancellationToken);
+                latest = await actors.AskTasksAsync<TaskView>(get, cancellationToken: cancellationToken);
             }
             catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
             {
@@ -469,21 +470,23 @@ internal sealed class TaskMethods(
 
     private async Task<TaskView> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var taskId = task.Id;
-        var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
-        var watcher = client is null
-            ? null
-            : system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
-        try
+        IDisposable? progress = null;
+        if (client is not null)
+        {
+            progress = await peerTasks.WatchUnsyncedAsync(task.Id, Report, cancellationToken);
+        }
+
+        using (progress)
         {
             // The task enforces its deadline. A timer of similar length would expire first if this process is suspended, and hide the paid result.
-            return await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), MaxWaitDuration + TimeoutMargin, cancellationToken);
+            return await actors.AskTasksAsync<TaskView>(new TaskCommands.Wait(task.Id), MaxWaitDuration + TimeoutMargin, cancellationToken);
         }
-        finally
+
+        void Report(Reply<TaskView> reply)
         {
-            if (watcher is not null)
+            if (reply.Value is { } view)
             {
-                system.Stop(watcher);
+                client.TryNotify(new Dto.TaskProgress(ToApi(view)));
             }
         }
     }
@@ -503,15 +506,5 @@ internal sealed class TaskMethods(
 
         using var document = StrictJson.Parse(json);
         return document.RootElement.Clone();
-    }
-
-    /// <summary>Sends progress notifications to a client that is waiting for a task.</summary>
-    private sealed class TaskProgressRelay : HandlerActor
-    {
-        public TaskProgressRelay(IActorRef tasks, TaskId task, INotificationSink client, Func<TaskView, Dto.TaskResult> toApi)
-        {
-            Receive<TaskView>(view => client.TryNotify(new Dto.TaskProgress(toApi(view))));
-            tasks.Tell(new TaskCommands.Watch(task));
-        }
     }
 }

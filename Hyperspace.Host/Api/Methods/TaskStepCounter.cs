@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -49,7 +48,7 @@ internal static class TaskStepCounter
     {
         try
         {
-            return await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
+            return await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
         {

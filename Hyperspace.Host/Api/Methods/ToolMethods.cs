@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -161,7 +162,7 @@ internal sealed class ToolMethods(
     private async Task<Dictionary<string, ServedCount>> CountServedAsync(CancellationToken ct)
     {
         var history = await actors.GetAsync<ActorKeys.CallHistory>(ct);
-        var counts = await history.AskEntityAsync<ServedCounts>(new CountServedCalls(), PeerActors.TaskTimeout, cancellationToken: ct);
+        var counts = await history.AskEntityAsync<ServedCounts>(new CountServedCalls(), PeerTasks.MaxWait, cancellationToken: ct);
         return (counts.Value?.Tools ?? []).ToDictionary(count => count.Tool);
     }
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -191,7 +190,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     {
         try
         {
-            return await actors.AskAsync<ActorKeys.Tasks, TReply>(message, timeout, cancellationToken);
+            return await actors.AskTasksAsync<TReply>(message, timeout, cancellationToken);
         }
         catch (JsonRpcException e)
         {

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -195,7 +194,7 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         try
         {
             var command = new TaskCommands.Answer(task.Id, interrupt.Question.StepId, json);
-            return await files.LoadContextAsync(await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: CancellationToken.None));
+            return await files.LoadContextAsync(await actors.AskTasksAsync<TaskView>(command, cancellationToken: CancellationToken.None));
         }
         catch
         {

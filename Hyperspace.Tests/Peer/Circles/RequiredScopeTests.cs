@@ -20,7 +20,7 @@ public sealed class RequiredScopeTests
             omissions.AddRange(
                 from type in module.Types
                 let methods = GetMethods(type).ToList()
-                where !methods.SelectMany(GetCalls).Any(call => call is { Name: nameof(PeerActors.AskAsync), DeclaringType.Name: nameof(PeerActors) })
+                where !methods.SelectMany(GetCalls).Any(IsApiRequest)
                 from method in methods
                 let created = GetCalls(method).Count(call => call.Name == ".ctor" && commands.Contains(call.DeclaringType.FullName))
                 where created > GetCalls(method).Count(call => call is { Name: "set_Scope", DeclaringType.Name: nameof(ScopedCommand) })
@@ -30,6 +30,9 @@ public sealed class RequiredScopeTests
 
         Assert.True(omissions.Count == 0, $"Set Scope in:\n{string.Join('\n', omissions)}");
     }
+
+    private static bool IsApiRequest(MethodReference call) =>
+        call is { Name: nameof(PeerActors.AskAsync) or nameof(PeerActors.AskTasksAsync), DeclaringType.Name: nameof(PeerActors) };
 
     private static IEnumerable<MethodDefinition> GetMethods(TypeDefinition type) =>
         type.Methods.Where(method => method.HasBody).Concat(type.NestedTypes.SelectMany(GetMethods));

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
@@ -45,8 +46,10 @@ internal sealed class LeaderActor : HandlerActor
     {
         Receive<ICallCommand>(command => cluster.Inbound.Receive(command, Sender));
         Receive<LeaderCommands.FindActor>(find =>
-            Sender.Tell(new ActorIdentity(find.Key, typeof(ActorKeys).GetNestedType(find.Key) is { } key && registry.TryGet(key, out var actor) ? actor : null))
-        );
+        {
+            var key = typeof(ActorKeys).GetNestedType(find.Key, BindingFlags.Public | BindingFlags.NonPublic);
+            Sender.Tell(new ActorIdentity(find.Key, key is not null && registry.TryGet(key, out var actor) ? actor : null));
+        });
         Receive<LeaderCommands.FindEndedCalls>(find =>
             Sender.Tell(new CallsEnded([.. find.ReservationIds.Where(id => !cluster.RunningCalls.ContainsKey(id))]))
         );
