@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Actors.Tools.Invocation;

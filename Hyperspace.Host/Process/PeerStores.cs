@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Memory;
@@ -18,7 +19,6 @@ using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;

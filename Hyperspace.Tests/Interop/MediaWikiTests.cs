@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Tests.Loop;
 

@@ -47,6 +47,7 @@ public partial class ArchitectureTests
         ["Matrix"] = ["Guard"],
         ["Micropayments"] = ["Guard"],
         ["Tools"] = ["Guard", "Matrix", "Micropayments"],
+        ["Inference"] = ["Guard", "Micropayments", "Tools"],
         ["Recursive"] = ["Guard", "Matrix", "State", "Tools"],
         ["Learning"] = ["Guard"],
     };
@@ -89,8 +90,8 @@ public partial class ArchitectureTests
         "Actors/Runtime/Engine/RuntimeScheduler.cs",
         "Actors/Runtime/Persistence/",
         "Actors/Tools/A2a/",
+        "Actors/Tools/Builtin/",
         "Actors/Tools/Mcp/",
-        "Actors/Tools/Runners/",
         "Host/Api/Health/",
         "Host/Api/JsonRpc/NdjsonResponse.cs",
         "Host/Cli/",

@@ -4,7 +4,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;

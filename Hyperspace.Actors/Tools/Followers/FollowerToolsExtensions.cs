@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Tools.Followers;

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Files;

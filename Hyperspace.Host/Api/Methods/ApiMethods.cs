@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;

@@ -18,6 +18,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Guard.Sharing", "network"),
         ("Hyperspace.Actors.Guard.Tokens", "api"),
         ("Hyperspace.Actors.Tools", "tools"),
+        ("Hyperspace.Actors.Inference", "tools"),
         ("Hyperspace.Actors.State", "tools"),
         ("Hyperspace.Host.Endpoints.A2a", "tools"),
         ("Hyperspace.Actors.Micropayments", "payments"),

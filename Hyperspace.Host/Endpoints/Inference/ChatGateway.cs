@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Client;
 using Hyperspace.Client.Agents;
 using Hyperspace.Client.Api;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Learning.Recording;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Endpoints.Inference.Common;
 using Hyperspace.Host.Endpoints.Inference.Translation;
 

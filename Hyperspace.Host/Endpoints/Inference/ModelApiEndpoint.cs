@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Tools.Inference.Buying;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Inference.Buying;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Client.Agents;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;

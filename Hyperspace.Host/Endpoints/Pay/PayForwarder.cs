@@ -1,7 +1,7 @@
 using System.Net;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Tools.Followers;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tools.Inference.Sales;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;

@@ -8,7 +8,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Tools.Queueing;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Micropayments;
 using static Hyperspace.Tests.Interop.Payments.BatchShop;
 

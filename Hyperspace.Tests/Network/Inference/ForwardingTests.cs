@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard.Tokens;
-using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;

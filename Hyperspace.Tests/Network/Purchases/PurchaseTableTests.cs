@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Wire;

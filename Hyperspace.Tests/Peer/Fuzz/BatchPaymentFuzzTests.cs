@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Fuzz.Engine;

@@ -1,6 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Loop;
 

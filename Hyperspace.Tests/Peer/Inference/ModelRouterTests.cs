@@ -1,6 +1,6 @@
+using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Tools.Inference.Buying;
-using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Tests.Inference;

@@ -1,7 +1,7 @@
 using System.ClientModel;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tools.Inference.Backends;
+using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Network;

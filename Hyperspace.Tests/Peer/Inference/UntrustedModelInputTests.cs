@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Hyperspace.Actors.Tools.Inference.Backends;
-using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Inference.Backends;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

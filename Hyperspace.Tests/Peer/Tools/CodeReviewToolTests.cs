@@ -1,7 +1,8 @@
 using System.Text.Json;
 using FsCheck.Xunit;
+using Hyperspace.Actors.Tools.Builtin;
+using Hyperspace.Actors.Tools.Builtin.Review;
 using Hyperspace.Actors.Tools.Runners;
-using Hyperspace.Actors.Tools.Runners.Review;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Builtin;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Tools;

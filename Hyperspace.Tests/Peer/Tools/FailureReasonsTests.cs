@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Runners;
 
 namespace Hyperspace.Tests.Tools;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Builtin;
 
 namespace Hyperspace.Tests.Tools;
 

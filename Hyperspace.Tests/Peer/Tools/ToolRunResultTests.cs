@@ -9,7 +9,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Tools.Builtin.Review;
 using Hyperspace.Actors.Tools.Mcp;
-using Hyperspace.Actors.Tools.Runners.Review;
 
 namespace Hyperspace.Tests.Tools;
 

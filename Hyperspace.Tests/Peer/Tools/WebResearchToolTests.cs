@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Builtin;
 using Hyperspace.Actors.Tools.Runners;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -1,10 +1,10 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
-using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;

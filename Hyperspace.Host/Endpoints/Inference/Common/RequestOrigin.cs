@@ -1,5 +1,5 @@
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Learning.Recording;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Host.Endpoints.Inference.Common;

@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Endpoints.Inference.Common;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Endpoints.Inference.Common;
 

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tools.Inference.Buying;
-using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;

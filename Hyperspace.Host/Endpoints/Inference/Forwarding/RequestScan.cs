@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Client.Agents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;

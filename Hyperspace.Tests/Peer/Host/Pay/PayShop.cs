@@ -17,6 +17,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Shop;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Host.Pay;

@@ -1,0 +1,209 @@
+using System.Text;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Tools.Builtin;
+
+/// <summary>A passage returned by a document search.</summary>
+/// <param name="File">The file's path relative to the folder, with forward slashes.</param>
+/// <param name="Passage">The matching passage.</param>
+/// <param name="Score">The negated SQLite bm25 score. Higher is better.</param>
+internal sealed record FoundPassage(string File, Passage Passage, double Score);
+
+/// <summary>
+/// An in-memory SQLite FTS5 index of the text files in one folder. Before each use, any file whose modification time or size has changed is indexed again.
+/// Hidden files, symbolic links and files that exceed the index's limits are skipped.
+/// </summary>
+internal sealed class DocumentIndex : IDisposable
+{
+    private const int MaxFiles = 5000;
+    private const long MaxFileBytes = 2 * 1024 * 1024;
+    private const long MaxTotalBytes = 64 * 1024 * 1024;
+
+    private static readonly HashSet<string> Extensions = new(StringComparer.OrdinalIgnoreCase) { ".md", ".markdown", ".txt", ".text", ".rst", ".adoc", ".org" };
+    private static readonly EnumerationOptions WalkOptions = new()
+    {
+        RecurseSubdirectories = true,
+        MaxRecursionDepth = 16,
+        IgnoreInaccessible = true,
+        AttributesToSkip = FileAttributes.Hidden | FileAttributes.System | FileAttributes.ReparsePoint,
+    };
+
+    private readonly string _folder;
+    private readonly BeginWork? _beginWork;
+    private readonly SemaphoreSlim _gate = new(1, 1);
+    private readonly CancellationTokenSource _closing = new();
+    private readonly SqliteStatements _database = new(SqliteFile.Open(SqliteFile.InMemory));
+    private readonly Dictionary<string, Entry> _files = new(StringComparer.Ordinal);
+    private long _nextRow = 1;
+
+    /// <summary>Creates an empty index, which is built on first use.</summary>
+    /// <param name="folder">The folder to index.</param>
+    /// <param name="beginWork">Reports indexing progress.</param>
+    public DocumentIndex(string folder, BeginWork? beginWork = null)
+    {
+        _folder = Path.GetFullPath(folder);
+        _beginWork = beginWork;
+        _database.Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
+    }
+
+    private sealed record Entry(DateTime LastWriteTime, long Length, long FirstRow, long Rows);
+
+    /// <summary>Starts indexing in the background. If the folder cannot be read, the next query reports the error.</summary>
+    public void StartIndexing() => _ = Task.Run(() => GetFilesAsync(_closing.Token));
+
+    /// <summary>
+    /// Returns the passages that best match <paramref name="words"/>. The caller chooses whether a passage must contain all of the words or at least one.
+    /// </summary>
+    public async Task<IReadOnlyList<FoundPassage>> SearchAsync(IReadOnlyList<string> words, bool requireAll, int limit, CancellationToken cancellationToken)
+    {
+        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            Refresh(cancellationToken);
+
+            // SQLite compiles a statement again on every execution if its limit is a bare parameter.
+            const string Select = """
+                SELECT title, heading, body, file, line, -bm25(passages, 4.0, 3.0, 1.0) AS score
+                FROM passages WHERE passages MATCH $0 ORDER BY score DESC, file, rowid LIMIT $1 + 0
+                """;
+            return _database.Query(Select, ToPassage, string.Join(requireAll ? " AND " : " OR ", words.Select(w => $"\"{w}\"")), limit);
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>
+    /// Returns the text of an indexed file, or null if there is no such file. Only names in the index are accepted, so a caller cannot read arbitrary paths.
+    /// </summary>
+    public async Task<string?> ReadAsync(string file, CancellationToken cancellationToken)
+    {
+        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            Refresh(cancellationToken);
+            return _files.ContainsKey(file) ? ReadText(Path.Combine(_folder, file)) : null;
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>Returns the relative paths of the indexed files.</summary>
+    public async Task<IReadOnlyList<string>> GetFilesAsync(CancellationToken cancellationToken)
+    {
+        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            Refresh(cancellationToken);
+            return [.. _files.Keys.Order(StringComparer.Ordinal)];
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    public void Dispose()
+    {
+        _closing.Cancel();
+        _gate.Wait();
+        _database.Dispose();
+        _gate.Dispose();
+        _closing.Dispose();
+    }
+
+    private void Refresh(CancellationToken cancellationToken)
+    {
+        var seen = new Dictionary<string, FileInfo>(StringComparer.Ordinal);
+        long total = 0;
+        foreach (
+            var file in new DirectoryInfo(_folder).EnumerateFiles("*", WalkOptions).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes)
+        )
+        {
+            total += file.Length;
+            if (seen.Count >= MaxFiles || total > MaxTotalBytes)
+            {
+                break;
+            }
+
+            seen[Path.GetRelativePath(_folder, file.FullName).Replace('\\', '/')] = file;
+        }
+
+        var changed = seen.Where(f =>
+                !_files.TryGetValue(f.Key, out var entry) || entry.LastWriteTime != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length
+            )
+            .ToList();
+        var deleted = _files.Keys.Where(f => !seen.ContainsKey(f)).ToList();
+        if (changed.Count == 0 && deleted.Count == 0)
+        {
+            return;
+        }
+
+        using var work = _beginWork?.Invoke($"Indexing documents in {_folder}");
+        using var transaction = _database.BeginTransaction();
+        try
+        {
+            foreach (var file in deleted)
+            {
+                Remove(file);
+            }
+
+            for (var i = 0; i < changed.Count; i++)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                _closing.Token.ThrowIfCancellationRequested();
+                work?.Report(i, changed.Count);
+                Remove(changed[i].Key);
+                try
+                {
+                    Add(changed[i].Key, changed[i].Value);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    // Skip an unreadable file. The next refresh retries it.
+                }
+            }
+        }
+        finally
+        {
+            // Commit partial progress, so that the next refresh resumes from here.
+            transaction.Commit();
+        }
+    }
+
+    private void Add(string name, FileInfo file)
+    {
+        var first = _nextRow;
+        const string Insert = "INSERT INTO passages(rowid, title, heading, body, file, line) VALUES ($0, $1, $2, $3, $4, $5)";
+        foreach (var passage in DocumentText.Split(Path.GetFileName(name), ReadText(file.FullName)))
+        {
+            _database.Execute(Insert, _nextRow++, passage.Title, passage.Heading, passage.Text, name, passage.Line);
+        }
+
+        _files[name] = new Entry(file.LastWriteTimeUtc, file.Length, first, _nextRow - first);
+    }
+
+    private void Remove(string name)
+    {
+        if (_files.Remove(name, out var entry))
+        {
+            _database.Execute("DELETE FROM passages WHERE rowid >= $0 AND rowid < $1", entry.FirstRow, entry.FirstRow + entry.Rows);
+        }
+    }
+
+    private static FoundPassage ToPassage(SqliteDataReader row) =>
+        new(row.GetString(3), new Passage(row.GetString(0), row.GetString(1), row.GetInt32(4), row.GetString(2)), row.GetDouble(5));
+
+    // Limit the read as well, because a file can grow after it was enumerated.
+    private static string ReadText(string path)
+    {
+        using var reader = new StreamReader(path, Encoding.UTF8);
+        var buffer = new char[Math.Min(MaxFileBytes, reader.BaseStream.Length)];
+        return new string(buffer, 0, reader.ReadBlock(buffer, 0, buffer.Length));
+    }
+}

@@ -1,0 +1,130 @@
+using System.Text;
+using Hyperspace.Actors.Runtime.Common;
+
+namespace Hyperspace.Actors.Tools.Builtin;
+
+/// <summary>A short section of a document.</summary>
+/// <param name="Title">The document's first heading, or its file name.</param>
+/// <param name="Heading">The heading above the passage, or empty if the passage precedes the first heading.</param>
+/// <param name="Line">The 1-based number of the passage's first line.</param>
+/// <param name="Text">The passage's paragraphs.</param>
+internal sealed record Passage(string Title, string Heading, int Line, string Text);
+
+/// <summary>Splits documents into passages at headings and paragraph breaks.</summary>
+internal static class DocumentText
+{
+    /// <summary>The maximum length of a passage, in characters. Longer paragraphs are split, and longer lines are truncated.</summary>
+    public const int MaxPassageLength = 1500;
+
+    private const int MaxHeadingLevel = 6;
+
+    /// <summary>Splits a document into passages, in document order.</summary>
+    public static IReadOnlyList<Passage> Split(string fileName, string text)
+    {
+        var passages = new List<Passage>();
+        var title = "";
+        var heading = "";
+        var current = new StringBuilder();
+        var start = 1;
+        var number = 0;
+        var fenced = false;
+
+        void Flush()
+        {
+            var body = current.ToString().Trim();
+            if (body.Length > 0)
+            {
+                passages.Add(new Passage("", heading, start, body));
+            }
+
+            current.Clear();
+        }
+
+        foreach (var raw in text.AsSpan().EnumerateLines())
+        {
+            number++;
+            var line = Truncation.GetPrefix(raw, MaxPassageLength);
+            if (line.TrimStart().StartsWith("```", StringComparison.Ordinal))
+            {
+                fenced = !fenced;
+            }
+
+            if (!fenced && ParseHeading(line) is { } found)
+            {
+                Flush();
+                heading = found;
+                if (title.Length == 0)
+                {
+                    title = found;
+                }
+
+                start = number;
+                continue;
+            }
+
+            // End a passage at a blank line once it is long enough, or at any line when it is full.
+            var full = current.Length + line.Length + 1 > MaxPassageLength;
+            var isParagraphBreak = line.IsWhiteSpace() && !fenced;
+            if (full || (isParagraphBreak && current.Length > MaxPassageLength / 2))
+            {
+                Flush();
+            }
+
+            if (current.Length == 0)
+            {
+                start = number;
+            }
+
+            current.Append(line).Append('\n');
+        }
+
+        Flush();
+        var name = title.Length > 0 ? title : fileName;
+        return passages.ConvertAll(p => p with { Title = name });
+    }
+
+    /// <summary>Splits a user's query into distinct words. Keeps only letters and digits, so that the query cannot inject search operators.</summary>
+    public static IReadOnlyList<string> Tokenize(string query, int maxCount = 32)
+    {
+        var words = new List<string>();
+        var word = new StringBuilder();
+        foreach (var rune in query.EnumerateRunes())
+        {
+            if (Rune.IsLetterOrDigit(rune))
+            {
+                word.Append(rune.ToString());
+            }
+            else if (word.Length > 0)
+            {
+                words.Add(word.ToString());
+                word.Clear();
+            }
+        }
+
+        if (word.Length > 0)
+        {
+            words.Add(word.ToString());
+        }
+
+        return words.Distinct(StringComparer.OrdinalIgnoreCase).Take(maxCount).ToList();
+    }
+
+    private static string? ParseHeading(ReadOnlySpan<char> line)
+    {
+        var level = line.IndexOfAnyExcept('#');
+        if (level is < 1 or > MaxHeadingLevel || line[level] != ' ')
+        {
+            return null;
+        }
+
+        var text = line[level..].Trim();
+        if (text.IsEmpty)
+        {
+            return null;
+        }
+
+        // Trailing '#' characters close a heading only after whitespace (CommonMark 4.2).
+        var trimmed = text.TrimEnd('#');
+        return trimmed.IsEmpty || char.IsWhiteSpace(trimmed[^1]) ? trimmed.TrimEnd().ToString() : text.ToString();
+    }
+}
