@@ -54,42 +54,7 @@ public static class MicropaymentsExtensions
                         ),
                 _ => ChannelListActor.EntityId
             )
-            .WithActors(
-                (system, registry, resolver) =>
-                {
-                    var identity = resolver.GetService<PeerIdentity>();
-                    var options = resolver.GetService<PeerOptions>();
-                    var quotas = resolver.GetService<DailyQuotas>();
-                    var getOffers = resolver.GetService<PublicOffersSource>();
-                    new ChannelRpc(
-                        registry.Get<ActorKeys.PayeeChannels>(),
-                        registry.Get<ActorKeys.Channels>(),
-                        AcceptedPaymentTerms.GetAllTerms(identity, options),
-                        Escrows.Get(resolver),
-                        identity,
-                        PaidStreams.For(system),
-                        options.RefundsFailedCalls,
-                        async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
-                        PaidOutcomes.For(system),
-                        payer => resolver.GetService<Libp2pSwitch>()?.LimitedPeers.Contains(PeerId.Parse(payer.Value)) == true,
-                        resolver.GetService<TimeProvider>()
-                    ).Register(resolver.GetService<IRpc>());
-                    if (resolver.GetService<ISwitch>()?.Observe(new ChannelListActor.ConnectionObserver(registry.Get<ActorKeys.Channels>())) is { } observation)
-                    {
-                        system.RegisterOnTermination(observation.Dispose);
-                    }
-
-                    system.Scheduler.ScheduleTellOnce(
-                        ChannelLimits.LostCallCheckDelay,
-                        registry.Get<ActorKeys.Channels>(),
-                        new ChannelListActor.WakePayers(),
-                        ActorRefs.NoSender
-                    );
-                    new EscrowRelayRpc(Escrows.Get(resolver), resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>()).Register(
-                        resolver.GetService<IRpc>()
-                    );
-                }
-            );
+            .WithActors(AttachHandlers);
 
     /// <summary>Registers only the shard regions for payer and payee channels. These regions run in every process of a cluster.</summary>
     /// <param name="builder">The actor system builder.</param>
@@ -132,22 +97,59 @@ public static class MicropaymentsExtensions
             .WithShardedEntities<ActorKeys.PayeeChannels>(
                 Component.Payments,
                 "payee-channels",
-                (system, registry, resolver) =>
-                {
-                    var identity = resolver.GetService<PeerIdentity>();
-                    var time = resolver.GetService<TimeProvider>();
-                    var payee = new PayeeContext(
-                        new(identity.PeerId.ToString()),
-                        AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
-                        Escrows.Get(resolver),
-                        resolver.GetService<DailyQuotas>(),
-                        time
-                    )
-                    {
-                        Leases = PeerCluster.For(system) is null ? null : new(process => PeerCluster.IsAlive(system, process), time),
-                    };
-                    return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
-                },
+                GetPayeeProps,
                 EntityExtensions.CreateIdExtractor<IPayeeChannelMessage>(message => message.ChannelId.Value)
             );
+
+    private static void AttachHandlers(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var identity = resolver.GetService<PeerIdentity>();
+        var options = resolver.GetService<PeerOptions>();
+        var quotas = resolver.GetService<DailyQuotas>();
+        var getOffers = resolver.GetService<PublicOffersSource>();
+        new ChannelRpc(
+            registry.Get<ActorKeys.PayeeChannels>(),
+            registry.Get<ActorKeys.Channels>(),
+            AcceptedPaymentTerms.GetAllTerms(identity, options),
+            Escrows.Get(resolver),
+            identity,
+            PaidStreams.For(system),
+            options.RefundsFailedCalls,
+            async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
+            PaidOutcomes.For(system),
+            payer => resolver.GetService<Libp2pSwitch>()?.LimitedPeers.Contains(PeerId.Parse(payer.Value)) == true,
+            resolver.GetService<TimeProvider>()
+        ).Register(resolver.GetService<IRpc>());
+        if (resolver.GetService<ISwitch>()?.Observe(new ChannelListActor.ConnectionObserver(registry.Get<ActorKeys.Channels>())) is { } observation)
+        {
+            system.RegisterOnTermination(observation.Dispose);
+        }
+
+        system.Scheduler.ScheduleTellOnce(
+            ChannelLimits.LostCallCheckDelay,
+            registry.Get<ActorKeys.Channels>(),
+            new ChannelListActor.WakePayers(),
+            ActorRefs.NoSender
+        );
+        new EscrowRelayRpc(Escrows.Get(resolver), resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>()).Register(
+            resolver.GetService<IRpc>()
+        );
+    }
+
+    private static Func<string, Props> GetPayeeProps(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var identity = resolver.GetService<PeerIdentity>();
+        var time = resolver.GetService<TimeProvider>();
+        var payee = new PayeeContext(
+            new(identity.PeerId.ToString()),
+            AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
+            Escrows.Get(resolver),
+            resolver.GetService<DailyQuotas>(),
+            time
+        )
+        {
+            Leases = PeerCluster.For(system) is null ? null : new(process => PeerCluster.IsAlive(system, process), time),
+        };
+        return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
+    }
 }

@@ -36,18 +36,7 @@ public static class ReputationExtensions
                 {
                     var trust = resolver.GetService<CurrentTrust>();
                     trust.Changed = PeerCluster.For(system)?.Reputation.Publish(system, () => trust.Table.ToEntries());
-                    var actor = ActorProps.Create(() =>
-                        new ReputationActor(
-                            resolver.GetService<PeerIdentity>(),
-                            resolver.GetService<HybridClock>(),
-                            resolver.GetService<TimeProvider>(),
-                            resolver.GetService<PeerOptions>(),
-                            resolver.GetService<CurrentTrust>(),
-                            resolver.GetService<IPeerDirectory>(),
-                            resolver.GetService<PublicExchange>(),
-                            resolver.GetService<OutcomeLog>()
-                        )
-                    );
+                    var actor = resolver.Props<ReputationActor>();
                     registry.Register<ActorKeys.Reputation>(
                         system.StartChild(
                             Component.Reputation,
