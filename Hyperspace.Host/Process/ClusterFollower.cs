@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Learning.Followers;
+using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Followers;
@@ -15,12 +16,13 @@ using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Yarp.ReverseProxy.Forwarder;
 
 namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// Lets a follower process take on part of the leader's work. The follower reads the leader's address from the database and joins the leader's Akka cluster.
-/// After a failover, it joins the new leader's cluster (ADR-0066).
+/// After a failover, it joins the new leader's cluster. Under a leader of another build, it only forwards requests (ADR-0066).
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
 /// <param name="log">The follower's logging settings.</param>
@@ -37,7 +39,7 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
-    /// <summary>The service provider that this process uses after it has joined the cluster, or null. Used by tests.</summary>
+    /// <summary>The service provider that this process uses while it serves requests, or null. Used by tests.</summary>
     internal IServiceProvider? Services { get; private set; }
 
     /// <summary>Starts the background loop that joins the leader's Akka cluster. Call this method only once.</summary>
@@ -129,11 +131,11 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
             }
 
             var started = RealTime.Clock.GetTimestamp();
-            var problem = ValidateLeader(leader) ?? await TryServeAsync(leader);
+            var problem = await TryServeAsync(leader);
             _status.JoinProblem = _status.LeaderEntry == leader ? problem : null;
             if (problem is not null && problem != lastProblem && _status.LeaderEntry == leader)
             {
-                warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
+                WarnOfIdleness(problem);
             }
 
             previousLeader = leader;
@@ -162,13 +164,11 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
         bool ShouldContinue() => !_stop.IsCancellationRequested && (leader is null || _status.LeaderEntry == leader);
     }
 
+    private void WarnOfIdleness(string problem) =>
+        warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
+
     private string? ValidateLeader(LeaderEntry leader)
     {
-        if (leader.BuildDigest != ClusterFollowerExtensions.BuildDigest)
-        {
-            return "This process runs a different build than the leader. This process will join the cluster once both run the same build.";
-        }
-
         if (IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(leader.Address).Host!))
         {
             return "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen.";
@@ -184,6 +184,17 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
     {
         try
         {
+            if (leader.BuildDigest != ClusterFollowerExtensions.BuildDigest)
+            {
+                await ForwardAsync(leader);
+                return null;
+            }
+
+            if (ValidateLeader(leader) is { } problem)
+            {
+                return problem;
+            }
+
             await ServeAsync(leader);
             return null;
         }
@@ -202,6 +213,32 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
             // Catch everything, because this process must remain available for failover.
             return $"Joining the cluster failed and will be retried: {e.GetBaseException().Message}";
         }
+    }
+
+    /// <summary>
+    /// Forwards the requests of remote agents until the leader's term ends. Different builds cannot exchange actor messages, but a process that did not listen
+    /// would leave a rolling upgrade with the leader alone behind the load balancer.
+    /// </summary>
+    private async Task ForwardAsync(LeaderEntry leader)
+    {
+        const string Problem = "This process runs a different build than the leader, so it forwards all requests. Upgrade the remaining processes.";
+        _status.JoinProblem = Problem;
+        WarnOfIdleness(Problem);
+        using var tunnel = new LeaderTunnel(leader, options.DataDirectory);
+        await using var services = new ServiceCollection()
+            .AddLogging(log.AddTo)
+            .AddHttpForwarder()
+            .AddSingleton(options)
+            .AddSingleton(s => new LeaderProxy(s.GetRequiredService<IHttpForwarder>(), tunnel.ConnectAsync))
+            .AddSingleton<RemoteListener>()
+            .BuildServiceProvider();
+        var listener = services.GetRequiredService<RemoteListener>();
+        await listener.StartAsync(CancellationToken.None);
+        Services = services;
+        await DelayAsync(TimeSpan.MaxValue, leader);
+        Services = null;
+        using var drained = new CancellationTokenSource(_status.LeaderEntry == leader ? DrainTimeout : TimeSpan.Zero, RealTime.Clock);
+        await listener.StopAsync(drained.Token);
     }
 
     private async Task ServeAsync(LeaderEntry leader)

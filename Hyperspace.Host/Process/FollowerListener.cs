@@ -1,16 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net;
 using Akka.Hosting;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
-using Hyperspace.Host.Endpoints.Files;
 using Hyperspace.Host.Endpoints.RemoteAgents;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -23,13 +20,9 @@ internal sealed class FollowerListener : IDisposable
 {
     private const int MaxRoutineBytes = 256 * 1024;
 
-    // The leader enforces each request's own timeout.
-    private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = TimeSpan.FromMinutes(15) };
-
     private readonly FollowerAgents _agents;
     private readonly JsonRpcDispatcher _dispatcher;
-    private readonly HttpMessageInvoker _leader;
-    private readonly IHttpForwarder _proxy;
+    private readonly LeaderProxy _leader;
 
     public FollowerListener(
         FollowerAgents agents,
@@ -46,17 +39,7 @@ internal sealed class FollowerListener : IDisposable
             methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),
             logger
         );
-        _proxy = proxy;
-        _leader = new(
-            new SocketsHttpHandler
-            {
-                UseProxy = false,
-                UseCookies = false,
-                AllowAutoRedirect = false,
-                ConnectTimeout = ForwardingLimits.ConnectTimeout,
-                ConnectCallback = (_, stop) => agents.ConnectToLeaderAsync(stop),
-            }
-        );
+        _leader = new(proxy, agents.ConnectToLeaderAsync);
     }
 
     /// <summary>Serves a request. The leader rejects an invalid one, so that all processes answer alike.</summary>
@@ -81,12 +64,6 @@ internal sealed class FollowerListener : IDisposable
 
     public void Dispose() => _leader.Dispose();
 
-    private static Task RejectAsync(HttpContext context)
-    {
-        context.Response.Headers.RetryAfter = "2";
-        return ApiServer.WriteErrorAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's leader did not respond. Retry in a few seconds.");
-    }
-
     private async Task AdmitAsync(HttpContext context, RemoteLimiter limiter, Func<AgentPass, Task> serve)
     {
         if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
@@ -98,7 +75,7 @@ internal sealed class FollowerListener : IDisposable
         var admitted = await _agents.AdmitAsync(secret);
         if (admitted.Value is not { } pass)
         {
-            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardHeadersAsync(context) : RejectAsync(context));
+            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardHeadersAsync(context) : LeaderProxy.RejectAsync(context));
             return;
         }
 
@@ -132,25 +109,5 @@ internal sealed class FollowerListener : IDisposable
         return ForwardAsync(context);
     }
 
-    // The headers stay as the load balancer sent them.
-    private async Task ForwardAsync(HttpContext context)
-    {
-        if (FileEndpoint.Serves(context.Request) && context.Features.Get<RemoteLimiter.Admission>() is not null)
-        {
-            FileEndpoint.LiftBodyLimits(context);
-        }
-
-        if (await _proxy.SendAsync(context, "http://leader", _leader, Settings, HttpTransformer.Empty) == ForwarderError.None || context.Response.HasStarted)
-        {
-            return;
-        }
-
-        // Clients repeat any request after a 503, so only a request that never left gets that status.
-        var isUnsent =
-            context.GetForwarderErrorFeature()?.Exception
-            is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError }
-                or OperationCanceledException { InnerException: TimeoutException };
-        const string Lost = "The connection to the peer's leader was lost. The request may have run, so check its outcome before you retry.";
-        await (isUnsent ? RejectAsync(context) : ApiServer.WriteErrorAsync(context, HttpStatusCode.BadGateway, Lost));
-    }
+    private Task ForwardAsync(HttpContext context) => _leader.ForwardAsync(context, mayUpload: context.Features.Get<RemoteLimiter.Admission>() is not null);
 }

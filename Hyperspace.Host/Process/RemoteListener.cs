@@ -59,7 +59,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         builder.WebHost.ConfigureKestrel(kestrel => Configure(kestrel, listener));
         _app = builder.Build();
         _app.Use(RequestTraces.TracePublicRequestAsync);
-        _app.Run(services.GetService<FollowerListener>() is { } follower ? context => follower.ServeAsync(context, _limiter.Value) : ServeAsync);
+        _app.Run(GetHandler());
         try
         {
             await _app.StartAsync(cancellationToken);
@@ -132,6 +132,16 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     private static Task RejectAsync(HttpContext context, HttpStatusCode status, string message) => ApiServer.WriteErrorAsync(context, status, message);
 
     private static bool IsForModels(HttpContext context) => context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath);
+
+    private RequestDelegate GetHandler()
+    {
+        if (services.GetService<FollowerListener>() is { } member)
+        {
+            return context => member.ServeAsync(context, _limiter.Value);
+        }
+
+        return services.GetService<LeaderProxy>() is { } leader ? context => leader.ServeAsync(context, _limiter.Value) : ServeAsync;
+    }
 
     private void Configure(KestrelServerOptions kestrel, RemoteListenerOptions listener)
     {

@@ -102,8 +102,8 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         await _inFlight.DisposeAsync();
     }
 
-    // Refusing new connections instead would let idle ones lock out valid tokens.
-    private void Move(TrackedConnection connection, string tokenId)
+    /// <summary>Counts a connection for a token, and closes the token's oldest above the limit. Refusing new ones would let idle ones lock it out.</summary>
+    public void Move(TrackedConnection connection, string tokenId)
     {
         ConnectionContext? evicted = null;
         lock (_gate)

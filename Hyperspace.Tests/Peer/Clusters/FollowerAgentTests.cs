@@ -60,6 +60,29 @@ public sealed class FollowerAgentTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Follower_of_another_build_is_ready_and_forwards_until_a_leader_of_its_build_lets_it_join()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
+        var follower = cluster.StartFollower(shown: entry => entry with { BuildDigest = "0" });
+        using var owner = await ConnectOwnerAsync(cluster.Leader.Process);
+        var token = await owner.CallAsync(new TokenCreate("acme", TaskTypes: ["acme"], Remote: true));
+        await Eventually.TrueAsync(() => follower.Services is not null);
+        using var agent = new ApiClient(new HttpClient(), follower.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
+        var bytes = System.Security.Cryptography.RandomNumberGenerator.GetBytes(20_000_000);
+
+        await AssertLessonsFollowAsync(owner, agent);
+        Assert.Equal(bytes, await agent.DownloadAsync(await agent.UploadAsync(bytes)));
+        await owner.CallAsync(new TokenRevoke("acme"));
+        await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice));
+        using var balancer = new HttpClient { BaseAddress = agent.Address.Url };
+        Assert.Empty(await balancer.GetStringAsync("readyz"));
+        Assert.Single(Akka.Cluster.Cluster.Get(cluster.Leader.System).State.Members);
+
+        follower.Status.LeaderEntry = follower.Status.LeaderEntry! with { BuildDigest = Actors.ClusterFollowerExtensions.BuildDigest };
+        await Eventually.TrueAsync(() => follower.Status.IsMember);
+    }
+
+    [ThoroughFact]
     public async Task Follower_confines_a_token_and_follows_its_revocation()
     {
         await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
