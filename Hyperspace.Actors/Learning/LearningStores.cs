@@ -14,6 +14,7 @@ public static class LearningStores
             {
                 Owner = Component.Learning,
                 PrepareDatabase = PostgresRunSchema.Prepare,
+                CopyFromDatabase = PostgresRunSchema.Copy,
                 Salvage = RunFile.Salvage,
             }
         )

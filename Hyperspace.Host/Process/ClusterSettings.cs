@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common;
@@ -58,6 +60,12 @@ internal static partial class ClusterSettings
             );
         }
     }
+
+    /// <summary>
+    /// Returns the entries of a chains file with the stored terms. They are edited as JSON, because a URL may name a variable that only the peer has.
+    /// </summary>
+    public static JsonArray ApplyChains(JsonArray local, string stored) =>
+        [.. JsonSerializer.Deserialize<ChainTerms[]>(stored, JsonSerializerOptions.Web)!.Select(terms => terms.Apply(local))];
 
     private static PeerOptions Apply(PeerOptions local, IReadOnlyDictionary<string, string> values)
     {
@@ -132,6 +140,29 @@ internal static partial class ClusterSettings
                 WithdrawDelay = WithdrawDelay,
                 Confirmations = Confirmations,
             };
+        }
+
+        /// <summary>Returns the chain's entry in a chains file, with these terms.</summary>
+        public JsonObject Apply(JsonArray local)
+        {
+            var name = KnownChains.Find(ChainId)?.Name ?? $"chain-{ChainId}";
+            var found = local.FirstOrDefault(c => $"{c?["chainId"]}" == $"{ChainId}" || KnownChains.Find($"{c?["chain"]}")?.ChainId == ChainId);
+            var chain = found?.DeepClone().AsObject() ?? new JsonObject { ["chain"] = name };
+            chain["chainId"] = ChainId;
+            chain["token"] = new JsonObject
+            {
+                ["address"] = Token,
+                ["name"] = TokenName,
+                ["version"] = TokenVersion,
+                ["currency"] = Currency,
+            };
+            chain["escrow"] = Escrow;
+            chain["legacyEscrow"] = LegacyEscrow;
+            chain["batchEscrow"] = BatchEscrow;
+            chain["payout"] = Payout;
+            chain["withdrawDelay"] = $"{(long)WithdrawDelay.TotalMinutes}m";
+            chain["confirmations"] = Confirmations;
+            return chain;
         }
 
         private static string? ToHex(ReadOnlyMemory<byte>? address) => address is { } bytes ? "0x" + Convert.ToHexStringLower(bytes.Span) : null;

@@ -52,14 +52,39 @@ internal static class PostgresRunSchema
         }
     }
 
+    /// <inheritdoc cref="DataFile.CopyFromDatabase"/>
+    public static void Copy(DatabaseSnapshot snapshot, string path)
+    {
+        if (!snapshot.HasTable("runs"))
+        {
+            return;
+        }
+
+        using var file = new SqliteStatements(SqliteFile.Open(path, RunFile.Tables));
+        foreach (var table in ListTables().Where(snapshot.HasTable))
+        {
+            snapshot.CopyTable($"hyperspace.{table}", file, table);
+        }
+
+        // Lessons cite runs by number, so the numbers of deleted runs stay unused.
+        file.Execute("DELETE FROM sqlite_sequence");
+        snapshot.Read("SELECT last_value FROM hyperspace.runs_number_seq", row => file.Execute("INSERT INTO sqlite_sequence VALUES ('runs', $0)", row[0]));
+    }
+
+    private static List<string> ListTables()
+    {
+        using var empty = new SqliteStatements(SqliteFile.Open(SqliteFile.InMemory, RunFile.Tables));
+        return empty.Query("SELECT name FROM sqlite_schema WHERE type = 'table' AND name <> 'sqlite_sequence'", row => row.GetString(0));
+    }
+
     private static void CreateTables(DatabaseUrl url, string path, Action<string> warn)
     {
         using var connection = PostgresConnection.Open(url);
         using var transaction = connection.BeginTransaction();
         Run($"SET LOCAL search_path = hyperspace; SELECT pg_advisory_xact_lock({PostgresSchema.SchemaLockId})");
 
-        // The statements are repeatable, but lock their tables. The newest table shows whether any is missing.
-        if (Run("SELECT to_regclass('task_runs') IS NULL") is true)
+        // The statements are repeatable, but lock their tables. A later build may add a table.
+        if (connection.Query("SELECT FROM unnest($1) AS name WHERE to_regclass(name) IS NULL", _ => true, ListTables()).Count > 0)
         {
             Run(Types.Aggregate(RunFile.Tables, (sql, type) => sql.Replace(type.Sqlite, type.Postgres, StringComparison.Ordinal)) + Routines);
         }
@@ -106,9 +131,8 @@ internal static class PostgresRunSchema
 
     private static IEnumerable<StoredRow> ReadLocalRows(string path)
     {
-        using var empty = new SqliteStatements(SqliteFile.Open(SqliteFile.InMemory, RunFile.Tables));
         using var file = new SqliteStatements(SqliteFile.Open(path, RunFile.Tables));
-        foreach (var name in empty.Query("SELECT name FROM sqlite_schema WHERE type = 'table' AND name <> 'sqlite_sequence'", row => row.GetString(0)))
+        foreach (var name in ListTables())
         {
             var table = SqliteTableSchema.Load(file.Connection, name);
             using var row = file.Read($"SELECT {string.Join(", ", table.Columns)} FROM {name}");

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Contracts.Tasks;
 using Npgsql;
@@ -25,6 +26,21 @@ internal sealed class PostgresFiles(DatabaseUrl url, long term)
                 database.Upload(hash!, Path.Combine(folder, hash!));
                 File.Delete(Path.Combine(folder, hash!));
             }
+        }
+    }
+
+    /// <summary>Writes all files to a folder.</summary>
+    public static void Copy(DatabaseSnapshot snapshot, string folder)
+    {
+        if (snapshot.HasTable("file_chunks"))
+        {
+            PrivateFiles.CreateDirectory(folder);
+            snapshot.Read("SELECT hash, content FROM hyperspace.file_chunks ORDER BY hash, number", row =>
+            {
+                using var file = PrivateFiles.Open(Path.Combine(folder, Path.GetFileName(row.GetString(0))), FileMode.OpenOrCreate);
+                file.Position = file.Length;
+                file.Write(row.GetFieldValue<byte[]>(1));
+            });
         }
     }
 

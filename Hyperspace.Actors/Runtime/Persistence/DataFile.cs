@@ -92,6 +92,17 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// </summary>
     public Action<DatabaseUrl, string, bool, Action<string>>? PrepareDatabase { get; init; }
 
+    /// <summary>Writes the tables that <see cref="PrepareDatabase"/> created to a path, as a peer without a database stores them. It blocks.</summary>
+    internal Action<DatabaseSnapshot, string>? CopyFromDatabase { get; init; }
+
+    /// <summary>Returns the entry's files that exist in a data directory, as relative paths with forward slashes.</summary>
+    public IEnumerable<string> List(string dataDirectory) =>
+        Kind == DataFileKind.Folder ? new SmallFiles(dataDirectory).List(Name) : new[] { Name }.Where(name => File.Exists(Path.Combine(dataDirectory, name)));
+
+    /// <summary>Returns whether a relative path names this file, or a file directly in this folder. No such path leaves the data directory.</summary>
+    public bool Includes(string path) =>
+        Kind == DataFileKind.Folder ? Path.GetFileName(path) is { Length: > 0 } file && path == $"{Name}/{file}" && !path.Contains('\\') : path == Name;
+
     /// <summary>Copies a database, which may be in use, to a single file in a folder, and returns that file's path.</summary>
     public static string SnapshotDatabase(string database, string folder)
     {

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -17,6 +18,10 @@ namespace Hyperspace.Host.Cli.Backups;
 /// <param name="CreatedAt">The time at which the backup started.</param>
 internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt)
 {
+    /// <summary>The PostgreSQL database that held the peer's data, without its password, or null if the peer had none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Database { get; init; }
+
     /// <summary>The journals that a restore replaced in the peer's existing directory. Empty if the whole backup was restored.</summary>
     internal IReadOnlyList<string> ReplacedJournals { get; init; } = [];
 }
@@ -24,7 +29,7 @@ internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset
 /// <summary>
 /// Backs up a data directory (keys, settings and databases) to a ZIP archive, and restores it from such an archive. Each database is copied with SQLite's
 /// online backup, so the peer can keep running and writing. The payments database is copied last, so that it contains every payment that the other databases
-/// refer to.
+/// refer to. A peer that uses PostgreSQL is first converted to an ordinary data directory, so every archive restores to a peer without a database.
 /// </summary>
 internal static class Backup
 {
@@ -37,12 +42,14 @@ internal static class Backup
     /// <param name="archive">The stream to write the archive to. The stream does not need to be seekable.</param>
     /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is copied.</param>
     /// <param name="cancellationToken">A token that cancels the backup.</param>
+    /// <param name="database">The peer's database. It is required, and used, only if the peer's data has moved to a database.</param>
     /// <exception cref="CommandException">The directory contains no peer, or its data cannot be read.</exception>
     public static async Task<BackupManifest> WriteAsync(
         string dataDirectory,
         Stream archive,
         Action<string, long> onProgress,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        DatabaseUrl? database = null
     )
     {
         if (!File.Exists(Path.Combine(dataDirectory, IdentityStore.KeyFile)))
@@ -56,6 +63,14 @@ internal static class Backup
         var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try
         {
+            var directory = dataDirectory;
+            if (File.Exists(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName)))
+            {
+                directory = Path.Combine(snapshotFolder.FullName, "peer");
+                await Task.Run(() => ClusterBackup.Write(dataDirectory, manifest.PeerId, database, directory, cancellationToken), cancellationToken);
+                manifest = manifest with { Database = database!.ToString() };
+            }
+
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Create, leaveOpen: true, null, cancellationToken);
             await using (var entry = await zip.CreateEntry(ManifestName).OpenAsync(cancellationToken))
             {
@@ -63,9 +78,9 @@ internal static class Backup
             }
 
             // The folders are listed again, because the databases can name files that arrived during the backup.
-            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, [.. Files, .. Files.Where(file => file.Kind == DataFileKind.Folder)]).Distinct())
+            foreach (var (name, isSqlite) in ListExistingFiles(directory, [.. Files, .. Files.Where(file => file.Kind == DataFileKind.Folder)]).Distinct())
             {
-                var file = new FileInfo(Path.Combine(dataDirectory, name));
+                var file = new FileInfo(Path.Combine(directory, name));
                 onProgress(name, file.Length);
                 var source = file.FullName;
                 var options = new FileStreamOptions();
@@ -85,6 +100,10 @@ internal static class Backup
         catch (SqliteException e)
         {
             throw new CommandException($"Cannot read a database in {dataDirectory}. Run 'hyperspace doctor' to identify the database. Reason: {e.Message}");
+        }
+        catch (DatabaseException e)
+        {
+            throw new CommandException(e.Message);
         }
         finally
         {
@@ -115,7 +134,7 @@ internal static class Backup
             using var target = new RestoreDirectory(dataDirectory, [.. Files.Select(file => file.Name)]);
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
             var manifest = await ReadManifestAsync(zip, cancellationToken);
-            foreach (var entry in zip.Entries.Where(entry => IsAllowedEntry(entry.FullName)))
+            foreach (var entry in zip.Entries.Where(entry => Files.Any(declared => declared.Includes(entry.FullName))))
             {
                 onProgress(entry.FullName, entry.Length);
                 await ExtractAsync(entry, Path.Combine(target.StagingFolder, entry.FullName), cancellationToken);
@@ -183,27 +202,9 @@ internal static class Backup
     // An emptied database is left out, because its snapshot would look intact.
     private static IEnumerable<(string Name, bool IsSqlite)> ListExistingFiles(string dataDirectory, IReadOnlyList<DataFile> files) =>
         from declared in files
-        from name in declared.Kind == DataFileKind.Folder ? ListFolder(dataDirectory, declared.Name) : [declared.Name]
+        from name in declared.List(dataDirectory)
         where new FileInfo(Path.Combine(dataDirectory, name)) is { Exists: true } file && (file.Length > 0 || !declared.IsSqlite)
         select (name, declared.IsSqlite);
-
-    private static string[] ListFolder(string dataDirectory, string name)
-    {
-        var folder = new DirectoryInfo(Path.Combine(dataDirectory, name));
-        if (!folder.Exists)
-        {
-            return [];
-        }
-
-        return [.. folder.EnumerateFiles().Select(file => $"{name}/{file.Name}")];
-    }
-
-    // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
-    private static bool IsAllowedEntry(string name) =>
-        Files.Any(declared => declared.Kind == DataFileKind.Folder ? IsDirectChild(name, declared.Name) : name == declared.Name);
-
-    private static bool IsDirectChild(string name, string folder) =>
-        Path.GetFileName(name) is { Length: > 0 } file && name == $"{folder}/{file}" && !name.Contains('\\');
 
     private static ZipArchiveEntry RequireEntry(ZipArchive zip, string name) => zip.GetEntry(name) ?? throw new InvalidDataException($"{name} is missing.");
 

@@ -2,7 +2,9 @@ using System.CommandLine;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Backups;
 
@@ -24,14 +26,20 @@ internal static class BackupCommands
             Description =
                 "The archive file to create. The file must not exist yet. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
-        return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.Runs(async cli =>
+        var command = new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file };
+        command.WithSettings([PeerSettings.Database]);
+        return command.Runs(async cli =>
         {
             var data = cli.Data;
             var target = cli.Get(file)!;
+
+            // An ordinary peer's backup must work even if its settings are damaged.
+            var hasDatabase = File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName));
+            var database = hasDatabase ? SettingTypes.PostgresUrl.Parse(Settings.For(cli.Parsed)[PeerSettings.Database]) : null;
             if (target == Pipe)
             {
                 await using var output = Terminal.OpenStandardOutput();
-                await Backup.WriteAsync(data, output, ReportProgress, cli.Token);
+                await Backup.WriteAsync(data, output, ReportProgress, cli.Token, database);
                 return;
             }
 
@@ -42,7 +50,7 @@ internal static class BackupCommands
             {
                 await using (var archive = PrivateFiles.Open(temporaryPath, FileMode.Create))
                 {
-                    manifest = await Backup.WriteAsync(data, archive, ReportProgress, cli.Token);
+                    manifest = await Backup.WriteAsync(data, archive, ReportProgress, cli.Token, database);
                     archive.Flush(flushToDisk: true);
                 }
 
@@ -63,7 +71,7 @@ internal static class BackupCommands
 
             await cli.ReportAsync(
                 new Archive(manifest.PeerId, manifest.CreatedAt, target),
-                $"Wrote {target}, a backup of {manifest.PeerId}{DescribeExternalJournals(data)}. "
+                $"Wrote {target}, a backup of {manifest.PeerId}. "
                     + $"The file contains the keys to the peer's funds and is readable only by you. Keep every copy private."
             );
         });
@@ -80,6 +88,15 @@ internal static class BackupCommands
             {
                 await using var archive = source == Pipe ? await BufferStandardInputAsync(cli.Token) : File.OpenRead(source);
                 var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cli.Token);
+                if (manifest.Database is { } database)
+                {
+                    Print.Notices(
+                        $"Warning: this backup is of a cluster on {database}. The restored peer uses no database, so the cluster cannot detect it. "
+                            + "Stop every process of the cluster, and never start one on that database again, or both will spend the same funds. "
+                            + "Remove HYPERSPACE_DATABASE and HYPERSPACE_CLUSTER before you start the restored peer."
+                    );
+                }
+
                 await cli.ReportAsync(
                     new Archive(manifest.PeerId, manifest.CreatedAt, source),
                     manifest.ReplacedJournals.Count > 0
@@ -97,12 +114,6 @@ internal static class BackupCommands
                 throw new CommandException($"Cannot restore the backup: {e.Message}");
             }
         });
-    }
-
-    private static string DescribeExternalJournals(string dataDirectory)
-    {
-        var mark = Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName);
-        return File.Exists(mark) ? $" that excludes its journals and therefore its payment records (back up {File.ReadAllText(mark)} with pg_dump)" : "";
     }
 
     /// <summary>Copies standard input to a temporary file, because a ZIP archive is read from its end and needs a seekable stream.</summary>

@@ -174,6 +174,8 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>A complete peer and its API client.</summary>
     internal sealed class Peer(PeerProcess process, ApiClient api) : IAsyncDisposable
     {
+        private bool _isStopped;
+
         public PeerProcess Process => process;
 
         public ActorSystem System => process.Services.GetRequiredService<ActorSystem>();
@@ -233,7 +235,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         public ValueTask DisposeAsync()
         {
             api.Dispose();
-            return process.DisposeAsync();
+            return Interlocked.Exchange(ref _isStopped, true) ? ValueTask.CompletedTask : process.DisposeAsync();
         }
     }
 

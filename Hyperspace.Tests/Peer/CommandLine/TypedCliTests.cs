@@ -15,6 +15,7 @@ public class TypedCliTests
     // These read other formats than the API's: other programs' files and protocols, practice tasks and chains.json.
     private static readonly string[] OtherFormats =
     [
+        "Backups.ClusterBackup",
         "Mcp.",
         "Practice.PracticeTask",
         "Practice.CaseFile",

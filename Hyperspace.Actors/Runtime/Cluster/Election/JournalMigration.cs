@@ -197,12 +197,9 @@ internal static class JournalMigration
 
     private static async Task CopyJournalAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {
-        await CopyAsync(connection, file, "journal", PostgresSchema.GetJournalTable(journal), cancellationToken).ConfigureAwait(false);
-        await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), cancellationToken).ConfigureAwait(false);
-        if (journal == Journals.Payments)
+        foreach (var (from, to) in PostgresSchema.GetTables(journal))
         {
-            await CopyAsync(connection, file, "outcomes", "hyperspace.outcomes", cancellationToken).ConfigureAwait(false);
-            await CopyAsync(connection, file, "large_outcomes", "hyperspace.large_outcomes", cancellationToken).ConfigureAwait(false);
+            await CopyAsync(connection, file, from, to, cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -114,6 +114,18 @@ internal static class PostgresSchema
     /// <summary>Returns the name of a journal's snapshot table.</summary>
     public static string GetSnapshotTable(string journal) => $"hyperspace.{GetTablePrefix(journal)}snapshot";
 
+    /// <summary>Returns the names of all of a journal's tables, in its SQLite file and in PostgreSQL.</summary>
+    public static IEnumerable<(string Sqlite, string Postgres)> GetTables(string journal)
+    {
+        yield return ("journal", GetJournalTable(journal));
+        yield return ("snapshot", GetSnapshotTable(journal));
+        if (journal == Journals.Payments)
+        {
+            yield return ("outcomes", "hyperspace.outcomes");
+            yield return ("large_outcomes", "hyperspace.large_outcomes");
+        }
+    }
+
     /// <summary>Returns the prefix of the names of a journal's tables.</summary>
     public static string GetTablePrefix(string journal) => journal == Journals.Payments ? "payments_" : "";
 
