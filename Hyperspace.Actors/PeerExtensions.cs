@@ -75,10 +75,8 @@ public static class PeerExtensions
             {
                 var time = s.GetRequiredService<TimeProvider>();
                 var embedder = new TextEmbedder(model, time, s.GetRequiredService<IInference>);
-                return new VectorStore(embedder, options.DataDirectory, time, s.GetRequiredService<ILogger<VectorStore>>())
+                return new VectorStore(embedder, options, time, s.GetRequiredService<ILogger<VectorStore>>())
                 {
-                    // A new leader must embed all that its predecessor stored. The callers that waited for the failover need the CPU first.
-                    Pause = options.Database is { Cluster: not null, Term: > 1 } ? Task.Delay(TimeSpan.FromSeconds(10), time) : Task.CompletedTask,
                     Redact = query => model is OnnxModel ? query : Guard.Redactor.Apply(query, Audience.Public),
                 };
             });
@@ -152,7 +150,7 @@ public static class PeerExtensions
     {
         if (services.GetService<VectorStore>() is not { } vectors)
         {
-            VectorStore.Delete(services.GetRequiredService<PeerOptions>().DataDirectory);
+            VectorStore.Delete(services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ILogger<VectorStore>>());
             return;
         }
 

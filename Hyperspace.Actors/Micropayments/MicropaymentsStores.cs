@@ -20,8 +20,8 @@ public static class MicropaymentsStores
     public static StoreManifest Manifest =>
         new(
             new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Payments, SharedTables = () => LedgerFile.Shared },
-            new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
-            new DataFile(LedgerCompaction.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
+            new DataFile(LedgerAuditor.FileName, DataFileUses.Local, DataFileKind.Database) { Owner = null },
+            new DataFile(LedgerCompaction.FileName, DataFileUses.Local, DataFileKind.Database) { Owner = null },
             new DataFile(ChallengeKey.FileName, DataFileUses.Backup | DataFileUses.Export) { EnsureCreated = directory => ChallengeKey.LoadOrCreate(directory) }
         )
         {

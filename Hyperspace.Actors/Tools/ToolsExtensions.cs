@@ -8,7 +8,6 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.A2a;
@@ -142,11 +141,7 @@ internal static class ToolsExtensions
 
     private static void StartCallHistory(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var peer = resolver.GetRequiredService<PeerServices>();
-        var results = resolver.GetRequiredService<ToolResultCache>();
-        var files = resolver.GetRequiredService<FileStore>();
-        var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
-        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, results, files, peer.Directory, peer.Time));
+        var history = resolver.Props<CallHistoryActor>();
         registry.Register<ActorKeys.CallHistory>(system.StartChild(Component.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
     }

@@ -16,7 +16,11 @@ public static class ToolsStores
     public static StoreManifest Manifest =>
         new(
             new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tools, SharedTables = () => PriceQuotes.Shared },
-            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database) { Owner = Component.Tools },
+            new DataFile(CallHistoryStore.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                Owner = Component.Tools,
+                SharedTables = () => CallHistoryStore.Shared,
+            },
             A2aTaskStore.File,
             new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
         )

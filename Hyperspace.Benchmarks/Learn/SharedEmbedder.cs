@@ -20,7 +20,12 @@ internal sealed class SharedEmbedder() : DelegatingEmbeddingGenerator<string, Em
     /// <summary>Creates a peer's embeddings, or returns null if the peers have no model.</summary>
     public static VectorStore? CreateStore(string directory) =>
         IsEnabled
-            ? new(new TextEmbedder(OnnxModel.Default, TimeProvider.System, generator: Instance), directory, TimeProvider.System, NullLogger.Instance)
+            ? new(
+                new TextEmbedder(OnnxModel.Default, TimeProvider.System, generator: Instance),
+                new() { DataDirectory = directory },
+                TimeProvider.System,
+                NullLogger.Instance
+            )
             : null;
 
     public override async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(

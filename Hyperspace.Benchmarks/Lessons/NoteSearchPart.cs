@@ -42,7 +42,7 @@ internal static class NoteSearchPart
         {
             using var generator = new KnownVectors(vectors);
             var embedder = new TextEmbedder(OnnxModel.Default, TimeProvider.System, generator: generator);
-            using var store = new VectorStore(embedder, directory.FullName, TimeProvider.System, NullLogger.Instance);
+            using var store = new VectorStore(embedder, new() { DataDirectory = directory.FullName }, TimeProvider.System, NullLogger.Instance);
             queries = queries.FindAll(vectors.ContainsKey);
             var recall = await MeasureRecallAsync(store, vectors, sentences.FindAll(vectors.ContainsKey), queries);
             progress($"indexing {Passages} passages");

@@ -36,19 +36,19 @@ internal static class HostFiles
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(Configuration, DataFileUses.Backup),
+            new DataFile(Configuration, DataFileUses.Backup | DataFileUses.Local),
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
-            new DataFile(ImportLog, DataFileUses.Backup),
-            new DataFile(NetworkNotice),
-            new DataFile(Variables),
-            new DataFile(PeerLocation.SocketFileName),
-            new DataFile(Practice, Kind: DataFileKind.Folder),
-            new DataFile(InstallPatches, Kind: DataFileKind.Folder),
-            new DataFile(DataDirectoryLock.FileName),
-            new DataFile(PeerLocation.UrlFileName),
-            new DataFile(ApiPort.StandbyFileName),
-            new DataFile(BackgroundFiles.LogFileName) { MaxLogBytes = BackgroundFiles.MaxLogBytes },
-            new DataFile(ConfigurationLock)
+            new DataFile(ImportLog, DataFileUses.Backup | DataFileUses.Local),
+            new DataFile(NetworkNotice, DataFileUses.Local),
+            new DataFile(Variables, DataFileUses.Local),
+            new DataFile(PeerLocation.SocketFileName, DataFileUses.Local),
+            new DataFile(Practice, DataFileUses.Local, DataFileKind.Folder),
+            new DataFile(InstallPatches, DataFileUses.Local, DataFileKind.Folder),
+            new DataFile(DataDirectoryLock.FileName, DataFileUses.Local),
+            new DataFile(PeerLocation.UrlFileName, DataFileUses.Local),
+            new DataFile(ApiPort.StandbyFileName, DataFileUses.Local),
+            new DataFile(BackgroundFiles.LogFileName, DataFileUses.Local) { MaxLogBytes = BackgroundFiles.MaxLogBytes },
+            new DataFile(ConfigurationLock, DataFileUses.Local)
         );
 }

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Learning;
@@ -182,6 +183,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         {
             await _app.StopAsync(CancellationToken.None);
         }
+
+        // The database rejects the log's last batch after the term has ended.
+        Services.GetRequiredService<SharedLog>().Dispose();
 
         // From this point, another process can become the leader.
         _database?.Options.Status.OwnLeaderEntry = null;

@@ -31,7 +31,7 @@ public sealed class DamagedFileTests : VirtualTimeTest
         await alice.StopAsync();
         var files = PeerStores.All.Files.Where(file => file.Kind == DataFileKind.Database && File.Exists(PathOf(alice, file.Name))).ToList();
         files.ForEach(file => alice.Disk.Damage(file.Name, damage));
-        var durable = files.Where(file => file.Uses.HasFlag(DataFileUses.Backup)).Select(file => file.Name).ToHashSet();
+        var durable = files.Where(file => file.IsOriginal).Select(file => file.Name).ToHashSet();
         Assert.Superset(new HashSet<string> { "records.db", "memory.db", "matrix.db", "prices.db" }, durable);
         Assert.All(durable, name => Assert.Contains(name, Diagnose(alice), StringComparison.Ordinal));
 

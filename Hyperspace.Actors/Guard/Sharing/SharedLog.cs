@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
@@ -51,7 +52,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
                 Expire();
                 return _store.List(filter);
             }
-            catch (Exception e) when (e is SqliteException or UnauthorizedAccessException)
+            catch (Exception e) when (e is SqliteException or UnauthorizedAccessException or DatabaseException)
             {
                 throw new IOException(e.Message, e);
             }
@@ -89,6 +90,11 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     {
         lock (_storeGate)
         {
+            if (_isDisposed)
+            {
+                return;
+            }
+
             // Recording stops first. A message that arrived during the last write would be written to the closed file.
             lock (_pendingGate)
             {
@@ -182,7 +188,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             {
                 _store.Erase(ids, summaries);
             }
-            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException or DatabaseException)
             {
                 LogEraseFailed(_logger, SharedLogStore.FileName, e.Message);
             }
@@ -210,7 +216,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
                 _store.Add(ToEntries(batch));
                 Expire();
             }
-            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException or DatabaseException)
             {
                 LogWriteFailed(_logger, SharedLogStore.FileName, batch.Counters.Values.Sum(counter => counter.Listed + counter.Unlisted), e.Message);
             }

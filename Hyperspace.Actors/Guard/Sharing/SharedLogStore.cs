@@ -1,15 +1,19 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Stores the entries of the <see cref="SharedLog"/> in <c>shared.db</c>. The file is opened on first use.</summary>
 /// <param name="path">The path of the file, or <see cref="SqliteFile.InMemory"/>.</param>
 /// <param name="maxEntriesPerKind">The number of entries of each kind to retain.</param>
-internal sealed class SharedLogStore(string path, int maxEntriesPerKind = SharingLimits.MaxEntriesPerKind) : IDisposable
+/// <param name="share">Creates the writer that copies the rows to PostgreSQL, or null to use only the file.</param>
+internal sealed class SharedLogStore(string path, int maxEntriesPerKind = SharingLimits.MaxEntriesPerKind, Func<IDatabaseMirror>? share = null) : IDisposable
 {
     /// <summary>The name of the file in the data directory.</summary>
     public const string FileName = "shared.db";
@@ -51,7 +55,19 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
           AND kind IN ('{SharedKinds.Call}', '{SharedKinds.Result}', '{SharedKinds.Task}', '{SharedKinds.Fetch}', '{SharedKinds.Search}', '{SharedKinds.Run}')
         """;
 
-    private readonly SqliteDatabase _database = new(path, Schema);
+    private const string Merge = """
+        INSERT INTO main.entries SELECT * FROM unshared.entries WHERE true ON CONFLICT (hash)
+        DO UPDATE SET first_ms = min(first_ms, excluded.first_ms), last_ms = max(last_ms, excluded.last_ms), count = count + excluded.count
+        """;
+
+    private readonly SqliteDatabase _database = new(path, Schema) { CreateMirror = share };
+
+    /// <summary>The table that a cluster's database holds.</summary>
+    public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["entries"]) { MergeSql = Merge };
+
+    /// <summary>Creates a peer's store.</summary>
+    public static SharedLogStore Create(PeerOptions options, ILogger log) =>
+        new(Path.Combine(options.DataDirectory, FileName), share: Shared.GetWriterFactory(options, log));
 
     /// <summary>Adds entries in one transaction, and deletes the oldest entries of each kind that exceeds its limit.</summary>
     public void Add(IReadOnlyList<SharedEntry> entries) =>
@@ -79,14 +95,21 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
     }
 
     /// <summary>Erases the summary of each note, run, lesson or vote that matches one of the given IDs or summaries.</summary>
-    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries) =>
-        _database.Write(file =>
+    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
+    {
+        var erased = _database.Write(file =>
         {
-            file.Execute(EraseText, JsonSerializer.Serialize(ids), JsonSerializer.Serialize(summaries));
-
-            // Even if no entry matched, because the log may still hold an entry that was evicted.
+            // Even if no entry matches, because the log may still hold an entry that was evicted.
             _database.Erase();
+            return file.Execute(EraseText, JsonSerializer.Serialize(ids), JsonSerializer.Serialize(summaries));
         });
+
+        // Otherwise a failover could bring the text back.
+        if (erased > 0)
+        {
+            _database.FlushAsync().GetAwaiter().GetResult();
+        }
+    }
 
     /// <summary>Erases the text of the calls, tasks, searches and runs from before a Unix time in milliseconds.</summary>
     public void Expire(long beforeMs) =>

@@ -21,7 +21,7 @@ public static class SharingExtensions
     public static IServiceCollection AddSharedLog(this IServiceCollection services) =>
         services
             .AddSingleton(s => new SharedLog(
-                new SharedLogStore(Path.Combine(s.GetRequiredService<PeerOptions>().DataDirectory, SharedLogStore.FileName)),
+                SharedLogStore.Create(s.GetRequiredService<PeerOptions>(), s.GetRequiredService<ILogger<SharedLog>>()),
                 s.GetRequiredService<PeerIdentity>().PeerId,
                 s.GetRequiredService<IPeerDirectory>(),
                 s.GetRequiredService<TimeProvider>(),

@@ -8,5 +8,11 @@ public static class SharingStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(SharedLogStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Records });
+        new(
+            new DataFile(SharedLogStore.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                Owner = Component.Records,
+                SharedTables = () => SharedLogStore.Shared,
+            }
+        );
 }

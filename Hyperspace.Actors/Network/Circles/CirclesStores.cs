@@ -6,5 +6,6 @@ namespace Hyperspace.Actors.Network.Circles;
 public static class CirclesStores
 {
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(Sync.SyncTimes.FileName)) { JournalFormats = [("circles", () => CirclesJournal.Format)] };
+    public static StoreManifest Manifest =>
+        new(new DataFile(Sync.SyncTimes.FileName, DataFileUses.Local)) { JournalFormats = [("circles", () => CirclesJournal.Format)] };
 }

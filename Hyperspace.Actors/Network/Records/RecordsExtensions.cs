@@ -20,7 +20,7 @@ public static partial class RecordsExtensions
                 SharedTables = () => RecordTable.Shared,
                 Salvage = RecordTable.Salvage,
             },
-            new DataFile(ExposureLog.VersionFileName)
+            new DataFile(ExposureLog.VersionFileName, DataFileUses.Local)
         );
 
     /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/>, and the logs and services that are built on them.</summary>

@@ -11,8 +11,8 @@ public static class TransportStores
             new DataFile(PeersFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
             new DataFile(PeersFile.NetworkFileName, DataFileUses.Backup | DataFileUses.Failover),
             new DataFile(RelayUsageFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
-            new DataFile(RoutingTableFile.FileName),
-            new DataFile(RoutingTableFile.NetworkFileName),
+            new DataFile(RoutingTableFile.FileName, DataFileUses.Local),
+            new DataFile(RoutingTableFile.NetworkFileName, DataFileUses.Local),
             new DataFile(RoutingTableFile.PublicDhtFileName, DataFileUses.Backup | DataFileUses.Failover)
         );
 }

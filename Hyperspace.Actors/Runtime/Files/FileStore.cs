@@ -52,9 +52,16 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(FolderName, DataFileUses.Backup, DataFileKind.Folder) { PrepareDatabase = PostgresFiles.Migrate, CopyFromDatabase = PostgresFiles.Copy },
-            new DataFile(CacheFolderName, Kind: DataFileKind.Folder) { PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder) },
-            new DataFile(PartialFolderName, Kind: DataFileKind.Folder) { PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder) },
+            new DataFile(FolderName, DataFileUses.Backup, DataFileKind.Folder)
+            {
+                PrepareDatabase = PostgresFiles.Migrate,
+                CopyFromDatabase = PostgresFiles.Copy,
+            },
+            new DataFile(CacheFolderName, DataFileUses.Local, DataFileKind.Folder) { PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder) },
+            new DataFile(PartialFolderName, DataFileUses.Local, DataFileKind.Folder)
+            {
+                PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder),
+            },
             new DataFile(IndexName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => Shared }
         );
 

@@ -48,7 +48,7 @@ public static partial class IdentityStore
             new DataFile(KeyFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey) { DescribeLoss = DescribeLoss },
             new DataFile(WalletFile, DataFileUses.Backup | DataFileUses.Export | DataFileUses.RequiredKey),
             new DataFile(BindingFile, DataFileUses.Backup | DataFileUses.Export),
-            new DataFile(ReplacedWalletsFolder, DataFileUses.Backup, Kind: DataFileKind.Folder)
+            new DataFile(ReplacedWalletsFolder, DataFileUses.Backup | DataFileUses.Export, DataFileKind.Folder)
         );
 
     /// <summary>

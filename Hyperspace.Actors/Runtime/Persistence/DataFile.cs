@@ -29,13 +29,13 @@ public enum DataFileKind
 [Flags]
 public enum DataFileUses
 {
-    /// <summary>The entry is never copied, because it can be rebuilt or belongs to a single process.</summary>
+    /// <summary>No operation copies the entry.</summary>
     None = 0,
 
     /// <summary>Backups include the entry. A database without this flag is a view, which is deleted if it is damaged.</summary>
     Backup = 1,
 
-    /// <summary>The <c>cluster export</c> command includes the file, because all processes in a peer's cluster must use the same file.</summary>
+    /// <summary>The <c>cluster export</c> command includes the entry, because every process in a peer's cluster must have the same keys.</summary>
     Export = 2,
 
     /// <summary>The file or folder is stored in PostgreSQL if the peer has a database. Access it through <see cref="SmallFiles"/>.</summary>
@@ -46,6 +46,12 @@ public enum DataFileUses
     /// keys but not all.
     /// </summary>
     RequiredKey = 8,
+
+    /// <summary>
+    /// A cluster may lose the entry with its machine, because it is cheap to rebuild or describes only that machine. Every other entry must be exported, or
+    /// be <see cref="DataFile.IsInDatabase">in the database</see>.
+    /// </summary>
+    Local = 16,
 }
 
 /// <summary>A file or folder in the data directory, declared in a <see cref="StoreManifest"/>.</summary>
@@ -80,6 +86,15 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
 
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;
+
+    /// <summary>Whether a backup includes the database only to save time. A damaged file is deleted and rebuilt, like a view.</summary>
+    public bool IsCache { get; init; }
+
+    /// <summary>Whether PostgreSQL holds the entry's data, if the peer has a database.</summary>
+    public bool IsInDatabase => Kind == DataFileKind.Journal || Uses.HasFlag(DataFileUses.Failover) || SharedTables is not null || CopyFromDatabase is not null;
+
+    /// <summary>Whether the loss of the file must be reported, because the peer cannot rebuild it.</summary>
+    internal bool IsOriginal => Uses.HasFlag(DataFileUses.Backup) && !IsCache;
 
     /// <summary>
     /// A function that returns the tables in this file that are also stored in PostgreSQL. The property is null if the file has no such tables.

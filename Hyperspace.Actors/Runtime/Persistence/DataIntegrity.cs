@@ -26,7 +26,8 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     private static readonly TimeSpan CheckInterval = TimeSpan.FromDays(1);
 
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(DataState.FileName, DataFileUses.Backup), new DataFile(DataNotices.FileName));
+    public static StoreManifest Manifest =>
+        new(new DataFile(DataState.FileName, DataFileUses.Backup | DataFileUses.Local), new DataFile(DataNotices.FileName, DataFileUses.Local));
 
     /// <summary>The size up to which a start reads every page of a database, in bytes. Larger files are read in the background.</summary>
     internal long MaxStartupCheckBytes { get; init; } = 16 * 1024 * 1024;
@@ -61,7 +62,7 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
         // StoreMirrorSet rebuilds a mirror from PostgreSQL.
         foreach (var (file, condition, _) in found.Where(damage => !IsMirror(damage.File)))
         {
-            if (file.Uses.HasFlag(DataFileUses.Backup))
+            if (file.IsOriginal)
             {
                 Replace(file, condition);
             }
@@ -163,7 +164,7 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
                 + $"To start without {content}, move {file.Name} out of the directory and delete its line in {DataState.FileName}.";
         }
 
-        if (IsMirror(file) || !file.Uses.HasFlag(DataFileUses.Backup))
+        if (IsMirror(file) || !file.IsOriginal)
         {
             return "Check the disk. The next start of the peer rebuilds the file without losing data.";
         }
@@ -201,8 +202,8 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     }
 
     private IEnumerable<string> ListExisting() =>
-        from file in stores.GetFiles(DataFileUses.Backup)
-        where file.IsSqlite && new FileInfo(PathOf(file)) is { Exists: true, Length: >= MinPageBytes }
+        from file in stores.Files
+        where file is { IsSqlite: true, IsOriginal: true } && new FileInfo(PathOf(file)) is { Exists: true, Length: >= MinPageBytes }
         select file.Name;
 
     private void Expect(Func<IEnumerable<string>, IEnumerable<string>> update)

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
@@ -7,17 +9,21 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>Caches embeddings in <c>vectors.db</c>. Writes run in the background, in call order, and a failure is only logged.</summary>
-internal sealed class VectorFile(string dataDirectory, ILogger log) : IDisposable
+internal sealed class VectorFile(PeerOptions options, ILogger log) : IDisposable
 {
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = "vectors.db";
 
     private const string Schema = "CREATE TABLE IF NOT EXISTS vectors (key TEXT PRIMARY KEY, digest BLOB, width INTEGER, data BLOB);";
 
-    private readonly SqliteDatabase _database = new(Path.Combine(dataDirectory, Name), Schema);
+    private readonly SqliteDatabase _database = new(Path.Combine(options.DataDirectory, Name), Schema) { CreateMirror = Shared.GetWriterFactory(options, log) };
+
+    /// <summary>The table that a cluster's database holds.</summary>
+    public static SharedStore Shared { get; } =
+        new(Name, path => SqliteFile.Open(path, Schema), ["vectors"]) { MergeSql = "INSERT OR IGNORE INTO main.vectors SELECT * FROM unshared.vectors" };
 
     /// <summary>Whether the file exists, or is being created.</summary>
-    public bool Exists { get; private set; } = File.Exists(Path.Combine(dataDirectory, Name));
+    public bool Exists { get; private set; } = File.Exists(Path.Combine(options.DataDirectory, Name));
 
     /// <summary>Creates the file.</summary>
     public void Create()
@@ -34,7 +40,7 @@ internal sealed class VectorFile(string dataDirectory, ILogger log) : IDisposabl
             const string Sql = "SELECT width, data FROM vectors WHERE key = $0 AND digest = $1 AND width <> 0";
             return _database.Read(file => file.Query(Sql, Parse, key, digest)).FirstOrDefault();
         }
-        catch (Exception e) when (e is SqliteException or IOException or ObjectDisposedException)
+        catch (Exception e) when (e is SqliteException or IOException or DatabaseException or ObjectDisposedException)
         {
             log.LogDebug("Failed to read an embedding, so it is computed again: {Reason}", e.Message);
             return null;
@@ -88,15 +94,15 @@ internal sealed class VectorFile(string dataDirectory, ILogger log) : IDisposabl
         {
             try
             {
-                await _database.WriteAsync(statements).ConfigureAwait(false);
+                await _database.WriteLocallyAsync(statements).ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {
                 // The peer is stopping. The next start sweeps the file.
             }
-            catch (Exception e) when (e is SqliteException or IOException)
+            catch (Exception e) when (e is SqliteException or IOException or DatabaseException)
             {
-                log.LogWarning("Failed to update {File}. The next start repairs it. Check the disk: {Reason}", Name, e.Message);
+                log.LogWarning("Failed to update {File}. The next start repairs it. Reason: {Reason}", Name, e.Message);
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Contracts.Circles;
@@ -66,17 +67,25 @@ public sealed class VectorStore : IDisposable
     private bool _isFailing;
     private bool _isDisposed;
 
-    internal VectorStore(TextEmbedder model, string dataDirectory, TimeProvider time, ILogger log)
+    internal VectorStore(TextEmbedder model, PeerOptions options, TimeProvider time, ILogger log)
     {
         Model = model;
         _time = time;
         _log = log;
-        _file = new VectorFile(dataDirectory, log);
+        _file = new VectorFile(options, log);
         _timer = time.CreateTimer(_ => EmbedBacklog(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(VectorFile.Name, DataFileUses.None, DataFileKind.Database) { Owner = Component.Matrix });
+    public static StoreManifest Manifest =>
+        new(
+            new DataFile(VectorFile.Name, DataFileUses.Backup, DataFileKind.Database)
+            {
+                Owner = Component.Matrix,
+                IsCache = true,
+                SharedTables = () => VectorFile.Shared,
+            }
+        );
 
     internal TextEmbedder Model { get; }
 
@@ -85,9 +94,6 @@ public sealed class VectorStore : IDisposable
 
     /// <summary>Removes secrets from a query before the model reads it.</summary>
     internal Func<string, string> Redact { get; init; } = query => query;
-
-    /// <summary>A task that must complete before any item is embedded.</summary>
-    internal Task Pause { get; init; } = Task.CompletedTask;
 
     /// <summary>Reports the progress of a backlog.</summary>
     internal BeginWork? BeginWork { get; set; }
@@ -99,8 +105,17 @@ public sealed class VectorStore : IDisposable
     public Task PrepareDiscoveryAsync(string? query, ProjectScope scope) =>
         string.IsNullOrWhiteSpace(query) || !Model.IsLocal ? Task.CompletedTask : PrepareAsync(query, scope, isExplicit: true, VectorKind.Capability);
 
-    /// <summary>Deletes the file of a peer that now runs without a model, because nothing would erase its rows.</summary>
-    internal static void Delete(string dataDirectory) => Array.ForEach(Directory.GetFiles(dataDirectory, VectorFile.Name + "*"), File.Delete);
+    /// <summary>Deletes the embeddings of a peer that now runs without a model, because nothing would erase them.</summary>
+    internal static void Delete(PeerOptions options, ILogger log)
+    {
+        if (options.Database is not null)
+        {
+            using var file = new VectorFile(options, log);
+            file.Erase("", _ => true);
+        }
+
+        Array.ForEach(Directory.GetFiles(options.DataDirectory, VectorFile.Name + "*"), File.Delete);
+    }
 
     /// <summary>Adds or replaces an item. Each text is embedded separately. A stranger's item comes last and is never written to disk.</summary>
     internal void Put(VectorKind kind, string id, IReadOnlyList<string> texts, Audience audience, bool isFromStranger = false) =>
@@ -449,7 +464,6 @@ public sealed class VectorStore : IDisposable
 
     private async Task WorkAsync(ProjectScope scope)
     {
-        await Pause.ConfigureAwait(false);
         using var work = BeginWork?.Invoke("Embedding texts for search");
         var done = 0;
         var hasFailed = false;

@@ -41,7 +41,7 @@ internal sealed class A2aTaskStore(PeerOptions options, TimeProvider time, ILogg
     private List<(string Call, AgentTask Task)>? _interrupted;
     private ITimer? _expiry;
 
-    public static DataFile File => new(FileName, Kind: DataFileKind.Database) { Owner = Component.Tools, SharedTables = () => Shared };
+    public static DataFile File => new(FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tools, SharedTables = () => Shared };
 
     private static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["tasks"]);
 

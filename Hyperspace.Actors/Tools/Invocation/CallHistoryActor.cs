@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
@@ -29,9 +30,11 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     private readonly CallHistoryStore _store;
     private string? _problem;
 
-    public CallHistoryActor(string path, TimeSpan retention, ToolResultCache results, FileStore files, IPeerDirectory directory, TimeProvider time)
+    public CallHistoryActor(PeerOptions options, ToolResultCache results, FileStore files, IPeerDirectory directory, TimeProvider time)
     {
-        _store = new CallHistoryStore(path, retention);
+        var retention = options.Retention.Traces;
+        var path = Path.Combine(options.DataDirectory, CallHistoryStore.FileName);
+        _store = new CallHistoryStore(path, retention, CallHistoryStore.Shared.GetWriterFactory(options, _log));
         Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(_problem)));
         Receive<FlushDue>(_ => Flush());
@@ -128,9 +131,10 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
             work();
             _problem = null;
         }
-        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException or DatabaseException)
         {
-            _problem = $"The call history is unavailable: {e.Message} Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
+            var remedy = e is DatabaseException ? "" : $" Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
+            _problem = $"The call history is unavailable: {e.Message}{remedy}";
             _log.Warning("{0}", _problem);
 
             // Without a retry, the problem would be reported until the next call, long after the disk has recovered.

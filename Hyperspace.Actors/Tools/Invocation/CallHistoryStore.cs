@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Activity;
@@ -10,7 +11,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <summary>Stores the calls that this peer served. Strangers' calls never evict those of trusted callers.</summary>
 /// <param name="path">The path of the file, which is created on first use.</param>
 /// <param name="retention">The time after which a call is deleted.</param>
-internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDisposable
+/// <param name="share">Creates the writer that copies the rows to PostgreSQL, or null to use only the file.</param>
+internal sealed class CallHistoryStore(string path, TimeSpan retention, Func<IDatabaseMirror>? share = null) : IDisposable
 {
     /// <summary>The name of the file in the data directory.</summary>
     public const string FileName = "calls.db";
@@ -25,7 +27,19 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
         CREATE TABLE IF NOT EXISTS totals (tool TEXT PRIMARY KEY, completed INTEGER, failed INTEGER, at_ms INTEGER);
         """;
 
-    private readonly SqliteDatabase _database = new(path, Schema);
+    // The earlier calls get lower IDs than all others.
+    private const string Merge = """
+        INSERT INTO main.calls
+        SELECT id - (SELECT max(id) + 1 FROM unshared.calls) + (SELECT coalesce(min(id), 0) FROM main.calls),
+          trusted, at_ms, tool, caller, earned, currency, ticks, error, input_tokens, output_tokens, arguments FROM unshared.calls;
+        INSERT INTO main.totals SELECT * FROM unshared.totals WHERE true
+        ON CONFLICT DO UPDATE SET completed = completed + excluded.completed, failed = failed + excluded.failed, at_ms = max(at_ms, excluded.at_ms)
+        """;
+
+    private readonly SqliteDatabase _database = new(path, Schema) { CreateMirror = share };
+
+    /// <summary>The tables that a cluster's database holds.</summary>
+    public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["calls", "totals"]) { MergeSql = Merge };
 
     /// <summary>Adds calls in one transaction, and deletes the oldest calls above the limit.</summary>
     public void Add(IReadOnlyList<(bool IsTrusted, CallServed Call)> calls) =>

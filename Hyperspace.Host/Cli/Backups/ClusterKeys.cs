@@ -58,10 +58,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         return new ClusterKeys(
             CurrentVersion,
             IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).PeerId.ToString(),
-            ExportedFiles
-                .Select(file => file.Name)
-                .Where(name => File.Exists(Path.Combine(dataDirectory, name)))
-                .ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name))),
+            ExportedFiles.SelectMany(file => file.List(dataDirectory)).ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name))),
             limits.ToDictionary()
         );
     }
@@ -120,9 +117,9 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.
         PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), "the database of its other processes"u8);
-        foreach (var name in ExportedFiles.Select(file => file.Name).Where(Files.ContainsKey))
+        foreach (var name in ExportedFiles.SelectMany(file => Files.Keys.Where(file.Includes)))
         {
-            PrivateFiles.Write(Path.Combine(dataDirectory, name), Files[name]);
+            new SmallFiles(dataDirectory).Write(name, Files[name]);
         }
     }
 }

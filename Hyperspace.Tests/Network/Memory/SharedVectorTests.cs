@@ -315,7 +315,7 @@ public sealed class SharedVectorTests : VirtualTimeTest
         {
             var time = services.GetRequiredService<TimeProvider>();
             var embedder = new TextEmbedder(OnnxModel.Default, time, generator: model);
-            return new(embedder, services.GetRequiredService<PeerOptions>().DataDirectory, time, services.GetRequiredService<ILogger<VectorStore>>());
+            return new(embedder, services.GetRequiredService<PeerOptions>(), time, services.GetRequiredService<ILogger<VectorStore>>());
         }
     }
 

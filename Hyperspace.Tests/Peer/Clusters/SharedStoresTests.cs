@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Akka.Actor;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
@@ -8,13 +11,18 @@ using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
+using Hyperspace.Tests.Embedding;
 using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -31,20 +39,6 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     private string _url = "";
 
     public void Dispose() => _directories.Dispose();
-
-    /// <summary>A new table that is not listed as shared would silently be empty after a failover.</summary>
-    [Fact]
-    public void All_store_tables_except_the_full_text_index_are_shared()
-    {
-        foreach (var store in new[] { NoteStore.Shared, MatrixStore.Shared, PriceQuotes.Shared })
-        {
-            using var file = store.Open(Path.Combine(_directories.Next(), store.FileName));
-            using var tables = file.Command(
-                "SELECT group_concat(name, ' ' ORDER BY name) FROM pragma_table_list WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
-            );
-            Assert.Equal(string.Join(' ', store.Tables.Order(StringComparer.Ordinal)), tables.ExecuteScalar());
-        }
-    }
 
     [ThoroughFact]
     public async Task Full_text_index_of_a_mirror_returns_the_same_results_as_the_original()
@@ -106,6 +100,95 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         Assert.Equal(bytes, (await store.ReadAsync(files[1])).Value);
         await store.ExpireAsync(TimeSpan.Zero, _ => Task.FromResult(false));
         Assert.Equal(Contracts.ErrorCodes.NotFound, (await store.ReadAsync(files[1])).Refusal?.Code);
+    }
+
+    [ThoroughFact]
+    public async Task Migrated_and_new_calls_shared_entries_and_vectors_are_available_to_the_next_leader()
+    {
+        var embedded = new ConcurrentQueue<string>();
+        await using var model = await StubEmbedder.StartAsync(text =>
+        {
+            embedded.Enqueue(text);
+            return [1, 0];
+        });
+        var options = await OptionsAsync() with { Learning = new() { Embedder = new ModelEndpoint(ModelWire.Ollama, model.Url, "stub", null) } };
+        await AddHistoryAsync(options with { Database = null }, "migrated");
+        await AddHistoryAsync(options, "new");
+
+        var next = WithNewDataDirectory(options);
+        await AssertHistoryAsync(next, "new", "migrated");
+        await RunAsync(next, api => IndexAsync(api, notes: 2));
+        Assert.Equal(2, embedded.Count(text => text.Contains("harbour", StringComparison.Ordinal)));
+
+        // Without a model, nothing would erase the vectors of a deleted note.
+        await RunAsync(next with { Learning = new() }, api => api.CallAsync("memory.list"));
+        Assert.Equal(
+            0,
+            await PostgresServer.QueryAsync<long>(_url, "SELECT count(*) FROM hyperspace.store_rows WHERE store = 'vectors.db' AND deleted IS NULL")
+        );
+    }
+
+    [ThoroughFact]
+    public async Task Rows_that_an_earlier_build_kept_on_a_former_leader_are_added_when_it_leads_again()
+    {
+        var first = await OptionsAsync();
+        await RunAsync(first, api => api.CallAsync("memory.list"));
+        var (second, earlier) = (WithNewDataDirectory(first), new PeerOptions { DataDirectory = _directories.Next() });
+        await AddHistoryAsync(earlier, "earlier");
+        await AddHistoryAsync(second, "later");
+        foreach (var name in (string[])[CallHistoryStore.FileName, SharedLogStore.FileName])
+        {
+            SqliteFile.Move(Path.Combine(earlier.DataDirectory, name), Path.Combine(first.DataDirectory, name));
+        }
+
+        await AssertHistoryAsync(first, "later", "earlier");
+        await AssertHistoryAsync(first, "later", "earlier");
+        await AssertHistoryAsync(second, "later", "earlier");
+    }
+
+    [ThoroughFact]
+    public async Task Leader_writes_its_pending_shared_entries_before_it_ends_its_term()
+    {
+        var options = await OptionsAsync();
+        Task<PeerProcess>? next = null;
+        var successor = new Successor(() => next = PeerProcess.StartAsync(WithNewDataDirectory(options), 0, default));
+        await using (
+            var peer = await PeerProcess.StartAsync(options, 0, LogSettings.FromEnvironment(), default, configureServices: s => s.AddSingleton(_ => successor))
+        )
+        {
+            peer.Services.GetRequiredService<SharedLog>().RecordLessons("seller", "harbour", ["last"]);
+            peer.Services.GetRequiredService<Successor>();
+        }
+
+        await using var leader = await next!;
+        Assert.Single(leader.Services.GetRequiredService<SharedLog>().List(new(SharedKinds.Lesson)));
+    }
+
+    // An erasure rebuilds the file, which must not renumber the rows that the database knows by number.
+    [ThoroughFact]
+    public async Task Erased_text_of_the_shared_list_leaves_the_database_before_the_erasure_returns()
+    {
+        var options = await OptionsAsync();
+        await (await PeerProcess.StartAsync(options, 0, default)).DisposeAsync();
+        options = options with { Database = options.Database! with { Term = 1 } };
+        foreach (var id in (string[])["b", "c"])
+        {
+            using var store = new SharedLogStore(
+                Path.Combine(options.DataDirectory, SharedLogStore.FileName),
+                2,
+                SharedLogStore.Shared.GetWriterFactory(options, NullLogger.Instance)
+            );
+            store.Add(id == "b" ? [CreateEntry("a"), CreateEntry("b"), CreateEntry("c")] : []);
+            store.Erase([id], []);
+
+            var other = _directories.Next();
+            PeerStores.All.CreateStoreMirrors(other, Assert.Fail).CatchUp(options.Database, default);
+            using var copy = new SharedLogStore(Path.Combine(other, SharedLogStore.FileName));
+            Assert.Equal([id == "b" ? "Note c" : "(deleted)", "(deleted)"], copy.List(new() { Kind = SharedKinds.Note }).Select(entry => entry.Summary));
+        }
+
+        static SharedEntry CreateEntry(string id) =>
+            new(SharedKinds.Note, Recipient.Public, id, $"Note {id}", DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch, 1);
     }
 
     [ThoroughFact]
@@ -304,6 +387,39 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         return true;
     }
 
+    private static async Task AddHistoryAsync(PeerOptions options, string label)
+    {
+        await using var peer = await PeerProcess.StartAsync(options, 0, default);
+        using var api = ApiClient.ForDataDirectory(options.DataDirectory);
+        var call = new CallServed("tides", new(label), Amount.MicroUsdc(1), true, TimeSpan.Zero, null) { At = DateTimeOffset.UtcNow };
+        peer.Services.GetRequiredService<ActorSystem>().EventStream.Publish(call);
+        await api.CallAsync(new Client.Api.ToolCalls());
+        peer.Services.GetRequiredService<SharedLog>().RecordLessons("seller", "harbour", [label]);
+        if (options.Learning.Embedder is not null)
+        {
+            await api.CallAsync(new Client.Api.MemoryStore($"The {label} harbour opens at six."));
+            await IndexAsync(api, (await api.CallAsync("memory.list"))!.AsArray().Count);
+        }
+    }
+
+    private static Task<JsonNode?> IndexAsync(ApiClient api, int notes) =>
+        Eventually.PollAsync(
+            async () =>
+            {
+                await api.CallAsync(new Client.Api.MemoryRecall("ships"));
+                return await api.CallAsync("memory.status");
+            },
+            status => (int)status!["indexed"]! == notes
+        );
+
+    private static Task AssertHistoryAsync(PeerOptions options, params string[] labels) => RunAsync(options, async api =>
+        {
+            Assert.Equal(labels, (await api.CallAsync(new Client.Api.ToolCalls())).Select(call => call.Caller));
+            var shared = (await api.CallAsync(new Client.Api.SharedList("lesson"))).Select(item => (item.Summary.Split(' ')[^1], item.Count));
+            Assert.Equal(labels.Select(label => (label, 1L)), shared);
+            return true;
+        });
+
     private static async Task<T> RunAsync<T>(PeerOptions options, Func<ApiClient, Task<T>> work)
     {
         await using var peer = await PeerProcess.StartAsync(options, 0, default);
@@ -320,4 +436,10 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 
     private async Task<PeerOptions> OptionsAsync() =>
         new() { DataDirectory = _directories.Next(), Database = new DatabaseOptions(PostgresServer.Parse(_url = await server.CreateAsync())) };
+
+    /// <summary>Starts the next leader between the end of a peer's term and the disposal of its other services.</summary>
+    private sealed class Successor(Func<Task> start) : IAsyncDisposable
+    {
+        public ValueTask DisposeAsync() => new(start());
+    }
 }

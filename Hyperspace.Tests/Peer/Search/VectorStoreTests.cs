@@ -171,7 +171,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         // Any request to a mesh model resolves the service first.
         var requests = 0;
         var model = new TextEmbedder(new MeshModel("m"), _time, () => throw new IOException($"Request {++requests}"));
-        using var store = new VectorStore(model, _directory, _time, NullLogger.Instance);
+        using var store = new VectorStore(model, new() { DataDirectory = _directory }, _time, NullLogger.Instance);
 
         Array.ForEach([VectorKind.Lesson, VectorKind.Run, VectorKind.Note], kind => store.Put(kind, "a", ["secret"], Audience.ForCircle(new string('a', 32))));
         store.Put(VectorKind.Note, "b", ["news"], Audience.Public);
@@ -194,7 +194,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         var endpoint = new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", apiKey);
         var generator = Actors.Runtime.Models.ModelClients.CreateEmbeddingGenerator(endpoint, 1 << 20);
         var model = new TextEmbedder(endpoint with { Url = new("http://models.example") }, _time, generator: generator);
-        using var store = new VectorStore(model, _directory, _time, NullLogger.Instance);
+        using var store = new VectorStore(model, new() { DataDirectory = _directory }, _time, NullLogger.Instance);
         store.Put(VectorKind.Note, "private", ["secret"], Audience.Private);
         store.Put(VectorKind.Note, "public", ["news"], Audience.Public);
         store.Put(VectorKind.Capability, "tool", ["weather"], Audience.Public);
@@ -209,5 +209,10 @@ public sealed class VectorStoreTests : IAsyncLifetime
         Directory.GetFiles(_directory).Any(file => File.ReadAllBytes(file).AsSpan().IndexOf(QuantizedVectors.From([Secret]).ToBytes()) >= 0);
 
     private VectorStore Open() =>
-        new(new TextEmbedder(new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", null), _time), _directory, _time, NullLogger.Instance);
+        new(
+            new TextEmbedder(new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", null), _time),
+            new() { DataDirectory = _directory },
+            _time,
+            NullLogger.Instance
+        );
 }

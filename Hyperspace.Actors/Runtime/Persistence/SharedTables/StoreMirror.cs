@@ -81,6 +81,13 @@ internal sealed class StoreMirror : IDisposable
         }
     }
 
+    /// <summary>Returns whether a file exists that has never been opened as a mirror.</summary>
+    public static bool IsUnshared(string path)
+    {
+        using var file = File.Exists(path) ? new SqliteStatements(SqliteFile.OpenExisting(path)) : null;
+        return file?.Scalar("SELECT count(*) FROM sqlite_schema WHERE name = 'outbox'") is 0L;
+    }
+
     /// <summary>
     /// Returns the SQL that enables change tracking on another connection to the file. That connection then records each change in the outbox, in the same
     /// transaction as the change itself.

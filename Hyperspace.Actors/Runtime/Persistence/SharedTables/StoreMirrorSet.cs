@@ -10,6 +10,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 /// <summary>Manages the local copies (mirrors) of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
 public sealed class StoreMirrorSet
 {
+    private const string UnsharedSuffix = ".unshared";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(3);
     private readonly IReadOnlyList<SharedStore> _stores;
@@ -70,6 +71,10 @@ public sealed class StoreMirrorSet
     {
         CatchUp(database, cancellationToken);
         Write(_stores.Where(store => !_positions.ContainsKey(store.FileName)), database, cancellationToken);
+        foreach (var store in _stores.Where(store => File.Exists(GetPath(store) + UnsharedSuffix)))
+        {
+            MergeUnshared(store, database);
+        }
     }
 
     /// <summary>
@@ -90,7 +95,7 @@ public sealed class StoreMirrorSet
             var table = new StoreRowTable(database, store.FileName);
             if (Synchronize(store, table, cancellationToken) is { } reason)
             {
-                var path = Path.Combine(_dataDirectory, store.FileName);
+                var path = GetPath(store);
                 var aside = SqliteFile.MoveAside(path);
                 _log(
                     $"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
@@ -128,6 +133,30 @@ public sealed class StoreMirrorSet
             mirror.CommitPosition(new StoreRowTable(database, store.FileName).Replace(rows));
         });
 
+    private string GetPath(SharedStore store) => Path.Combine(_dataDirectory, store.FileName);
+
+    private void MergeUnshared(SharedStore store, DatabaseOptions database)
+    {
+        var unshared = GetPath(store) + UnsharedSuffix;
+        using var writer = StoreOutboxWriter.Start(database, store, _dataDirectory, _log);
+        try
+        {
+            store.Open(unshared).Dispose();
+            using var file = store.Open(GetPath(store));
+            writer.CaptureChanges(file);
+            file.Execute("ATTACH $path AS unshared", ("$path", unshared));
+            file.Execute($"BEGIN; {store.MergeSql}; COMMIT");
+        }
+        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
+        {
+            _log($"The earlier rows of {store.FileName} are corrupt, and were moved to {SqliteFile.MoveAside(unshared)}.");
+            return;
+        }
+
+        writer.FlushAsync().GetAwaiter().GetResult();
+        SqliteFile.Delete(unshared);
+    }
+
     /// <summary>Creates a callback that counts one row per call and periodically logs the total.</summary>
     private Action CreateProgressCounter(string description, CancellationToken cancellationToken)
     {
@@ -153,6 +182,13 @@ public sealed class StoreMirrorSet
     {
         try
         {
+            // Only the leader may write, so these rows wait for this process's next term.
+            if (store.MergeSql is not null && !_positions.ContainsKey(store.FileName) && StoreMirror.IsUnshared(GetPath(store)))
+            {
+                SqliteFile.Move(GetPath(store), GetPath(store) + UnsharedSuffix);
+                _log($"{store.FileName} has rows from before the database held it. They are added when this process next becomes the leader.");
+            }
+
             using var mirror = StoreMirror.Open(store, _dataDirectory);
 
             // Check integrity only once. After that, this process makes all changes to the file itself.
@@ -177,7 +213,7 @@ public sealed class StoreMirrorSet
 
     private void ForEachFile(IEnumerable<SharedStore> stores, Action<SharedStore, StoreMirror> action)
     {
-        foreach (var store in stores.Where(store => File.Exists(Path.Combine(_dataDirectory, store.FileName))))
+        foreach (var store in stores.Where(store => File.Exists(GetPath(store))))
         {
             try
             {
@@ -187,7 +223,7 @@ public sealed class StoreMirrorSet
             catch (SqliteException e) when (SqliteFile.IsCorruption(e))
             {
                 throw new DatabaseException(
-                    $"{Path.Combine(_dataDirectory, store.FileName)} is corrupt and cannot be migrated to the database. "
+                    $"{GetPath(store)} is corrupt and cannot be migrated to the database. "
                         + $"Restore it from a backup, or move it elsewhere to continue without its data.",
                     e
                 );

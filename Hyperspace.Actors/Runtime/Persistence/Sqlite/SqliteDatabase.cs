@@ -127,6 +127,9 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         }
     }
 
+    /// <summary>Executes statements like <see cref="WriteAsync"/>, but does not wait for PostgreSQL, which receives them with the next batch.</summary>
+    public Task WriteLocallyAsync(Action<SqliteStatements> statements) => CommitAsync(statements, isOnlyWrite: false);
+
     /// <inheritdoc cref="SqliteLogSync.SyncAsync"/>
     public Task SyncAsync() => _logSync?.SyncAsync() ?? Task.CompletedTask;
 
