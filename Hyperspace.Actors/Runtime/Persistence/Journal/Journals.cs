@@ -20,6 +20,9 @@ public static class Journals
     /// <summary>The snapshot store for channels and ledgers.</summary>
     public const string PaymentsSnapshots = "akka.persistence.snapshot-store.payments";
 
+    // A half-open breaker makes Akka's snapshot store restart without a reply, so the recovery that asked would hang until its timeout.
+    private const string NoBreaker = "\ncircuit-breaker.max-failures = 2000000000";
+
     /// <summary>Returns the plugin id of the snapshot store that belongs to a journal.</summary>
     public static string GetSnapshotPluginId(string journal) => journal == Payments ? PaymentsSnapshots : DefaultSnapshots;
 
@@ -35,8 +38,8 @@ public static class Journals
             }
             {{CreatePluginConfig<TJournal>(Default, getSettings(Default))}}
             {{CreatePluginConfig<TJournal>(Payments, getSettings(Payments))}}
-            {{CreatePluginConfig<TSnapshots>(DefaultSnapshots, getSettings(Default))}}
-            {{CreatePluginConfig<TSnapshots>(PaymentsSnapshots, getSettings(Payments))}}
+            {{CreatePluginConfig<TSnapshots>(DefaultSnapshots, getSettings(Default) + NoBreaker)}}
+            {{CreatePluginConfig<TSnapshots>(PaymentsSnapshots, getSettings(Payments) + NoBreaker)}}
             """;
 
     // The call timeout is long because a timed-out write could still commit after its caller received a refusal.
