@@ -73,7 +73,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskMessages.GetAccount>(_ => Sender.Tell(_execution.GetAccount()));
         Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
-        Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now, m.CanApprove), Sender));
+        Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now, m.CanApprove, m.Round), Sender));
         Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply, Now), Sender));
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
@@ -139,7 +139,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     protected override object WriteFailedReply =>
         new Refusal(
             ErrorCodes.JournalFailed,
-            "The task could not be persisted. Free some disk space, then request the task again. Steps that already started are not paid for twice."
+            "The task could not be persisted. Check whether the disk is full or the database is unavailable, then request the task again. "
+                + "Steps that already started are not paid for twice."
         );
 
     private DateTimeOffset Now => _services.Time.GetUtcNow();

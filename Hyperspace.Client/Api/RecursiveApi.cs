@@ -107,12 +107,17 @@ public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = fal
 /// <param name="Input">The answer, as a string or structured data. An approval is answered with true, false, "yes" or "no".</param>
 /// <param name="StepId">The question's stepId. Required if the task has several open questions.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.</param>
+/// <param name="Round">
+/// The question's round. With it and the stepId, the call is safe to repeat: the same answer succeeds again, and never reaches a later question. The SDKs
+/// look up both if the round is omitted.
+/// </param>
 [Method("recursive.answer", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveAnswer(
     [MaxLength(64)] string TaskId,
     [MaxLength(1_048_576)] object Input,
     [MaxLength(260)] string? StepId = null,
-    bool Wait = true
+    bool Wait = true,
+    int? Round = null
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -399,7 +404,7 @@ public sealed record FailedStep(string StepId, string Error);
 /// <param name="Text">The question.</param>
 /// <param name="Data">Structured data that came with the question, or the input to approve.</param>
 /// <param name="Approval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-/// <param name="Round">The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text.</param>
+/// <param name="Round">A number that starts at 0, and grows with each question of the step. An answer names it.</param>
 public sealed record OpenQuestion(string StepId, string Text, JsonElement? Data, bool Approval, int Round);
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>

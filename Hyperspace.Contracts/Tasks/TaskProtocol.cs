@@ -195,6 +195,9 @@ public static class TaskCommands
         /// Whether the answer may grant or deny an approval. Agent-facing APIs leave this false, because a language model may have written the answer.
         /// </summary>
         public bool CanApprove { get; init; }
+
+        /// <summary>The question's <see cref="TaskQuestion.Round"/>, which makes the command idempotent, or null for the step's open question.</summary>
+        public int? Round { get; init; }
     }
 
     /// <summary>Gets the amount that a task actually spent from its budget reservation in a session. Replies with <see cref="PaymentStatus"/>.</summary>
@@ -313,7 +316,7 @@ public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Text">The question as text.</param>
 /// <param name="Data">Structured data that came with the question as JSON text, or null.</param>
 /// <param name="IsApproval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-/// <param name="Round">The number of earlier questions in the step's attempt. The number distinguishes a repeated question from the original.</param>
+/// <param name="Round">A number that starts at 0, and grows with each question of the step, across its attempts.</param>
 public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval, int Round = 0);
 
 /// <summary>A step that failed and has no attempts left.</summary>

@@ -125,6 +125,14 @@ internal static class WorkerInput
         return parameters.ToText();
     }
 
+    /// <summary>Returns whether parameters from <see cref="CreateAnswer"/> carry an answer. Both are JSON text.</summary>
+    public static bool CarriesAnswer(string parameters, string answer)
+    {
+        var call = StrictJson.ParseNode(parameters)!;
+        var content = CreateContent(answer, acceptsData: true, isPeerWorker: call[Task] is JsonObject);
+        return content.Select(member => member.Key).Append(Data).All(name => JsonNode.DeepEquals(content[name], call[name]));
+    }
+
     /// <summary>Reads the task that <see cref="CreateAnswer"/> adds to the <c>task</c> parameter. Returns null if it is missing or malformed.</summary>
     public static AskedTask? ParseAskedTask(string? origin)
     {

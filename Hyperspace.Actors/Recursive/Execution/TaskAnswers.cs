@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
@@ -61,6 +62,23 @@ internal static class TaskAnswers
                     + "Nothing was sent or paid. Send the answer as a file, or start a new task with its input in a file."
             )
             : null;
+
+    /// <summary>Returns whether a step has already received this answer in the answer's round.</summary>
+    public static bool IsStored(StepState step, TaskCommands.Answer answer)
+    {
+        if (UntrustedJson.Sanitize(answer.Input) is not { } input)
+        {
+            return false;
+        }
+
+        if (step.Step.Kind != StepKind.Approval)
+        {
+            return step.AnsweredRound == answer.Round && WorkerInput.CarriesAnswer(step.LastAnswer!.Value.Input, input);
+        }
+
+        var isDecided = step.IsDenied || step.Status == WorkStatus.Completed;
+        return isDecided && answer is { CanApprove: true, Round: 0 } && ParseApproval(input) == !step.IsDenied;
+    }
 
     public static bool? ParseApproval(string input)
     {

@@ -503,10 +503,11 @@ internal sealed record TaskExecution(TaskId Id)
     /// <param name="input">The answer as JSON text.</param>
     /// <param name="now">The current time.</param>
     /// <param name="canApprove">Whether the answer may decide an approval.</param>
-    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now, bool canApprove = false) =>
+    /// <param name="round">The round of the question, or null for the open one.</param>
+    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now, bool canApprove = false, int? round = null) =>
         State is null
             ? Emit(new TaskEffects.ReplyToSender(null))
-            : EmitAll(TaskQuestions.Answer(State, new(Id, stepId, input) { CanApprove = canApprove }, IsOverdue, now));
+            : EmitAll(TaskQuestions.Answer(State, new(Id, stepId, input) { CanApprove = canApprove, Round = round }, IsOverdue, now));
 
     /// <summary>
     /// Handles a subtask's reply to a forwarded answer. This task removes the answered question from its own list before it replies to the caller.

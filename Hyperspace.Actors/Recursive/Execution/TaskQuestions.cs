@@ -14,6 +14,20 @@ internal static class TaskQuestions
     public static IReadOnlyList<ITaskEffect> Answer(TaskState state, TaskCommands.Answer answer, bool isOverdue, DateTimeOffset now)
     {
         var (id, stepId, input) = answer;
+        if (answer.Round is { } round)
+        {
+            stepId ??= state.Steps is [{ Step.Kind: not StepKind.Plan } only] ? only.Step.Id : null;
+            if (stepId is null)
+            {
+                return [new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.InvalidParams, "A round belongs to a step. Also pass the question's stepId."))];
+            }
+
+            if (!state.Questions.Exists(open => open.StepId == stepId && open.Round == round))
+            {
+                return [AnswerClosedQuestion(state, answer with { StepId = stepId })];
+            }
+        }
+
         if (isOverdue || state.Questions.FindAll(open => stepId is null || open.StepId == stepId) is not [var question])
         {
             return [new TaskEffects.ReplyToSender(TaskAnswers.CreateNoQuestionRefusal(id, state, isOverdue))];
@@ -35,8 +49,7 @@ internal static class TaskQuestions
         var step = state.GetStep(path[0]);
         if (path is [_, var inner])
         {
-            var subtask = TaskValidation.GetSubtaskId(id, step.Step.Id, step.Attempt);
-            return [new TaskEffects.ForwardAnswer(step, new(subtask, inner, input) { CanApprove = answer.CanApprove })];
+            return [Forward(step, answer with { StepId = inner, Input = input })];
         }
 
         if (step.Question is { } asked)
@@ -85,6 +98,28 @@ internal static class TaskQuestions
         GetNewerQuestions(step, subtask, now) is { } asked
             ? [new TaskEffects.RunSubtask(step with { SubtaskQuestions = asked }), new TaskEffects.Persist([asked])]
             : [new TaskEffects.RunSubtask(step)];
+
+    // A repeat of the stored answer succeeds, and changes nothing.
+    private static ITaskEffect AnswerClosedQuestion(TaskState state, TaskCommands.Answer answer)
+    {
+        var path = answer.StepId!.Split('.', 2);
+        var step = state.Plan.Positions.ContainsKey(path[0]) ? state.GetStep(path[0]) : null;
+        if (path is [_, var inner] && step is { Step.Kind: StepKind.Plan, Attempt: > 0 })
+        {
+            return Forward(step, answer with { StepId = inner });
+        }
+
+        if (path is [_] && step is not null && TaskAnswers.IsStored(step, answer))
+        {
+            return new TaskEffects.ReplyToSender(null);
+        }
+
+        var message = $"Step '{answer.StepId}' has no open question in that round, so the answer was not stored. Call recursive.get for the task's status.";
+        return new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, message));
+    }
+
+    private static TaskEffects.ForwardAnswer Forward(StepState step, TaskCommands.Answer answer) =>
+        new(step, answer with { TaskId = TaskValidation.GetSubtaskId(answer.TaskId, step.Step.Id, step.Attempt), Round = answer.Round - step.Rounds });
 
     private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now)
     {

@@ -104,6 +104,12 @@ internal sealed record StepState(
     /// <summary>The number of questions that the worker asked in the current attempt.</summary>
     public int QuestionCount { get; init; }
 
+    /// <summary>The number of rounds that the step's questions have used in all attempts. A nested plan counts only its earlier attempts.</summary>
+    public int Rounds { get; init; }
+
+    /// <summary>The round that <see cref="LastAnswer"/> answered, or null if it came from a resumed task.</summary>
+    public int? AnsweredRound { get; init; }
+
     /// <summary>The number of calls that carried an answer, across all attempts.</summary>
     public int AnswerCalls { get; init; }
 
@@ -120,9 +126,15 @@ internal sealed record StepState(
     public IEnumerable<TaskQuestion> GetQuestions() =>
         this switch
         {
-            { SubtaskQuestions: { } nested } => nested.Questions.Select(question => question with { StepId = $"{Step.Id}.{question.StepId}" }),
+            { SubtaskQuestions: { } nested } => nested.Questions.Select(question =>
+                question with
+                {
+                    StepId = $"{Step.Id}.{question.StepId}",
+                    Round = Rounds + question.Round,
+                }
+            ),
             { Status: not WorkStatus.InputRequired } => [],
-            { Question: { } asked } => [new TaskQuestion(Step.Id, asked.Text, asked.Data, IsApproval: false, QuestionCount - 1)],
+            { Question: { } asked } => [new TaskQuestion(Step.Id, asked.Text, asked.Data, IsApproval: false, Rounds - 1)],
             _ => [new TaskQuestion(Step.Id, Step.Work, Input, IsApproval: true)],
         };
 }
@@ -425,6 +437,7 @@ internal sealed record TaskState
             History = step.Question is null ? BeginAttempt(step, started) : step.History,
             AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
             LastAnswer = step.Question is null ? step.LastAnswer : (started.Worker, started.Input),
+            AnsweredRound = step.Question is null ? step.AnsweredRound : step.Rounds - 1,
             IsAnswerPending = step.IsAnswerPending || step.Question is not null,
             Blocks = [],
             Attempt = started.Attempt,
@@ -443,6 +456,15 @@ internal sealed record TaskState
 
     private static int CountDeclined(StepState step, TaskEvents.StepEnded ended) =>
         ended.End is StepOutcome.Declined or StepOutcome.Probed && step.Question is null ? 1 : 0;
+
+    // A subtask's version grows with each of its questions, so it exceeds their rounds.
+    private static int CountRounds(StepState step, TaskEvents.StepEnded ended, bool isExhausted) =>
+        ended.End switch
+        {
+            StepOutcome.Asked => 1,
+            _ when ended.End == StepOutcome.Done || isExhausted => 0,
+            _ => step.SubtaskQuestions?.Version ?? 0,
+        };
 
     private static DateTimeOffset? GetFirstFailure(StepState step, TaskEvents.StepEnded ended)
     {
@@ -486,6 +508,7 @@ internal sealed record TaskState
             IsAnswerPending = IsAnswerStillPending(step, ended),
             Question = question,
             QuestionCount = question is null ? 0 : questionCount,
+            Rounds = step.Rounds + CountRounds(step, ended, isExhausted),
             SubtaskQuestions = null,
             History = UpdateAttempt(step, ended, isOpen: question is not null),
             Error = ended.Error,

@@ -356,6 +356,7 @@ internal sealed class TaskMethods(
         var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, ApiJson.From(request.Input).GetRawText())
         {
             CanApprove = actors.Scope.TokenId is null,
+            Round = request.Round,
         };
         var task = await actors.AskTasksAsync<TaskView>(answer, BeginTimeout, cancellationToken);
         if (request.Wait)

@@ -48,6 +48,44 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Repeated_answer_succeeds_and_never_reaches_a_later_question(bool hasWorkerFailed)
+    {
+        var task = TaskDriver.Funded().Route(First).Reply(WhichCity);
+        task.Do(t => t.Answer(Step, "\"Oslo\"", task.Now, round: 0)).Single<TaskEffects.CallTool>();
+        if (hasWorkerFailed)
+        {
+            task.Reply(Error(ErrorCodes.ToolFailed)).Route(Second);
+        }
+
+        task.Reply(WhichCity).Restart();
+
+        Assert.Equal(new TaskEffects.ReplyToSender(null), Assert.Single(task.Do(t => t.Answer(Step, "\"Oslo\"", task.Now, round: 0)).Effects));
+        Assert.Equal(ErrorCodes.Conflict, task.Do(t => t.Answer(Step, "\"Rome\"", task.Now, round: 0)).Single<TaskEffects.ReplyToSender>().Refusal?.Code);
+        Assert.Equal(1, Assert.Single(task.State.Questions).Round);
+    }
+
+    [Theory]
+    [InlineData("true", "false")]
+    [InlineData("false", "true")]
+    public void Repeated_approval_succeeds_only_with_the_same_decision(string decision, string other)
+    {
+        var task = Start(ApprovalPlan, "ok");
+        task.Do(t => t.Answer("ok", decision, task.Now, canApprove: true, round: 0));
+        Assert.Null(task.Do(t => t.Answer("ok", decision, task.Now, canApprove: true, round: 0)).Single<TaskEffects.ReplyToSender>().Refusal);
+        Assert.NotNull(task.Do(t => t.Answer("ok", other, task.Now, canApprove: true, round: 0)).Single<TaskEffects.ReplyToSender>().Refusal);
+    }
+
+    [Fact]
+    public void Repeated_answer_reaches_the_nested_plan_with_its_round()
+    {
+        var task = Start(NestedPlan, "outer");
+        var forward = task.Do(t => t.Answer("outer.ok", "true", task.Now, round: 0)).Single<TaskEffects.ForwardAnswer>();
+        Assert.Equal(("ok", 0), (forward.Answer.StepId, forward.Answer.Round));
+    }
+
+    [Theory]
     [InlineData(ErrorCodes.RateLimited, true)]
     [InlineData(ErrorCodes.ToolFailed, false)]
     public void Answer_stays_with_a_busy_worker_but_not_with_a_failed_one(string code, bool isPinned)

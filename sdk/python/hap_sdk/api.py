@@ -1694,7 +1694,7 @@ class OpenQuestion(QuestionData):
     approval: bool
     """Whether the plan requests an approval. Otherwise, a worker asked the question."""
     round: int
-    """The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text."""
+    """A number that starts at 0, and grows with each question of the step. An answer names it."""
 
 
 class OpenTicket(Record):

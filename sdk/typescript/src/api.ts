@@ -1527,6 +1527,8 @@ export interface RecursiveAnswerParams {
   stepId?: string | null | undefined
   /** Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored. Default: true. */
   wait?: boolean | null | undefined
+  /** The question's round. With it and the stepId, the call is safe to repeat: the same answer succeeds again, and never reaches a later question. The SDKs look up both if the round is omitted. */
+  round?: number | null | undefined
 }
 
 /** The parameters of recursive.cancel. */
@@ -3729,7 +3731,7 @@ export interface OpenQuestion {
   data: unknown
   /** Whether the plan requests an approval. Otherwise, a worker asked the question. */
   approval: boolean
-  /** The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text. */
+  /** A number that starts at 0, and grows with each question of the step. An answer names it. */
   round: number
 }
 

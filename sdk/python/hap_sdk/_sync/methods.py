@@ -1631,7 +1631,15 @@ class PlaybookMethods(Methods):
 class RecursiveMethods(ServeMixin, Methods):
     """recursive.*"""
 
-    def answer(self, task_id: str, input: Any, *, step_id: Optional[str] = None, wait: Optional[bool] = None) -> api.TaskResult:
+    def answer(
+        self,
+        task_id: str,
+        input: Any,
+        *,
+        step_id: Optional[str] = None,
+        wait: Optional[bool] = None,
+        round: Optional[int] = None,
+    ) -> api.TaskResult:
         """Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges
         its price again. A denied approval is final.
 
@@ -1640,8 +1648,10 @@ class RecursiveMethods(ServeMixin, Methods):
         step_id: The question's step_id. Required if the task has several open questions.
         wait: Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.
             Default: True.
+        round: The question's round. With it and the step_id, the call is safe to repeat: the same answer succeeds again, and never
+            reaches a later question. The SDKs look up both if the round is omitted.
         """
-        params = {"taskId": task_id, "input": input, "stepId": step_id, "wait": wait}
+        params = {"taskId": task_id, "input": input, "stepId": step_id, "wait": wait, "round": round}
         return self._caller.call("recursive.answer", params, api.TaskResult)
 
     def cancel(self, task_id: str) -> api.TaskResult:
