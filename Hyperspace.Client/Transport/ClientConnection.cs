@@ -62,6 +62,7 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
         return request switch
         {
             RecursiveAnswer { Wait: true } answer => ContinueTaskAsync(answer with { Wait = false }, connectTimeout, cancellationToken),
+            RecursiveAnswer { Round: null } answer => AnswerOpenQuestionAsync(answer, connectTimeout, cancellationToken),
             RecursiveResume { Wait: true } resume => ContinueTaskAsync(resume with { Wait = false }, connectTimeout, cancellationToken),
             _ when CallLimiter.WaitsForTask(request) => _limiter.RunAsync(request, () => Waits.WatchAsync(request, Send), cancellationToken),
             _ => _limiter.RunAsync(request, Send, cancellationToken),
@@ -155,7 +156,20 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
             Clock
         );
 
-    // An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer.
+    // An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason.
+    private async Task<JsonNode?> AnswerOpenQuestionAsync(RecursiveAnswer answer, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var task = await CallAsync(new RecursiveGet(answer.TaskId, ProgressOnly: true), connectTimeout, cancellationToken).ConfigureAwait(false);
+        var questions = task!["questions"].Deserialize<List<OpenQuestion>>(ApiJson.Options);
+        if (questions?.FindAll(open => answer.StepId is null || open.StepId == answer.StepId) is [var question])
+        {
+            answer = answer with { StepId = question.StepId, Round = question.Round };
+        }
+
+        return await _limiter.RunAsync(answer, () => SendAsync(answer, connectTimeout, cancellationToken), cancellationToken).ConfigureAwait(false);
+    }
+
+    // The wait is a request of its own, which is safe to repeat even if the first one is not.
     private async Task<JsonNode?> ContinueTaskAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {
         var taskId = (string)(await CallAsync(request, connectTimeout, cancellationToken).ConfigureAwait(false))!["taskId"]!;
@@ -207,9 +221,7 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
             {
                 var response = await transport.CallAsync(call, cancellationToken).ConfigureAwait(false);
                 _hasReachedPeer = true;
-                return response["error"]?["data"]?["stopping"] is null
-                    ? PreparedCall.GetResult(response)
-                    : throw new NoResponseException(AttemptFailure.Lost, "The peer is stopping.");
+                return PreparedCall.GetResult(response);
             }
             catch (Exception e) when (retries.IsTransient(e))
             {

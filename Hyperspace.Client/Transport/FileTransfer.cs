@@ -13,6 +13,9 @@ internal abstract class FileTransfer : IRetriedRequest
     /// <summary>Whether another attempt is possible.</summary>
     public virtual bool IsRepeatable => true;
 
+    /// <summary>The file's size in bytes, or its limit if the size is unknown.</summary>
+    public abstract long MaxSize { get; }
+
     public string LossAdvice => IsRepeatable ? "Transfer the file again." : "A stream that cannot seek is sent only once. Upload it again.";
 
     public bool CanRepeat(bool mayHaveRun) => IsRepeatable;
@@ -75,6 +78,8 @@ internal sealed class FileUpload(Stream content, string? name, string? mimeType)
     public StoredFile? File { get; private set; }
 
     public override bool IsRepeatable => content.CanSeek || !_hasBegun;
+
+    public override long MaxSize => Length ?? MaxBytes;
 
     private long? Length => content.CanSeek ? Math.Max(0, content.Length - _start) : null;
 
@@ -150,6 +155,8 @@ internal sealed class FileUpload(Stream content, string? name, string? mimeType)
 internal sealed class FileDownload(StoredFile file, Stream target) : FileTransfer
 {
     public StoredFile File => file;
+
+    public override long MaxSize => Math.Clamp(file.Size, 0, int.MaxValue);
 
     /// <summary>The number of bytes that have arrived.</summary>
     public long Offset { get; private set; }

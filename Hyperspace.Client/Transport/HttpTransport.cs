@@ -72,6 +72,7 @@ internal sealed class HttpTransport : IPeerTransport
     public async Task TransferAsync(FileTransfer transfer, CancellationToken cancellationToken)
     {
         using var request = transfer.CreateRequest();
+        request.Options.Set(SilenceHandler.PendingBytes, transfer.MaxSize);
         try
         {
             using var response = await SendAsync(request, "files", cancellationToken).ConfigureAwait(false);
@@ -95,10 +96,10 @@ internal sealed class HttpTransport : IPeerTransport
             ConnectTimeout = DialTimeout,
             ConnectCallback = ConnectAsync,
         };
-        return new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        return new(new SilenceHandler(handler, ClientConnection.Clock)) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
-    // Without keep-alive probes, an offer or a task would wait forever for a machine that has vanished.
+    // The probes find a vanished machine during a file's transfer, which may be silent for long.
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -195,6 +196,7 @@ internal sealed class HttpTransport : IPeerTransport
             HttpStatusCode.Unauthorized => new HyperspaceException(text, "UNAUTHORIZED", error),
             HttpStatusCode.TooManyRequests => new NoResponseException(AttemptFailure.Busy, $"{subject}: the token has too many requests. Use more tokens."),
             HttpStatusCode.ServiceUnavailable => new NoResponseException(AttemptFailure.Unreachable, text, error),
+            HttpStatusCode.GatewayTimeout => new NoResponseException(AttemptFailure.Unanswered, text, error),
             < HttpStatusCode.InternalServerError => new HyperspaceException(text, "REFUSED", error),
             _ => new NoResponseException(AttemptFailure.Lost, text, error),
         };

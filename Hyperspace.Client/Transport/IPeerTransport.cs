@@ -25,6 +25,9 @@ internal enum AttemptFailure
 
     /// <summary>The request may have been started.</summary>
     Lost,
+
+    /// <summary>The request may have been started, but nothing shows that the peer is alive.</summary>
+    Unanswered,
 }
 
 /// <summary>

@@ -37,7 +37,7 @@ internal sealed class PreparedCall : IRetriedRequest
         }
 
         Key = key is null ? null : (string?)parameters[key];
-        IsRepeatable = key is not null || type.IsDefined(typeof(RepeatableAttribute));
+        IsRepeatable = key is not null || request is RecursiveAnswer { Round: not null } || type.IsDefined(typeof(RepeatableAttribute));
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C } trace)
         {
             parameters["_meta"] = new JsonObject { ["traceparent"] = trace.Id };
@@ -85,10 +85,22 @@ internal sealed class PreparedCall : IRetriedRequest
 
     /// <summary>Returns the result of a JSON-RPC response.</summary>
     /// <exception cref="HyperspaceException">The response is an error.</exception>
-    public static JsonNode? GetResult(JsonNode response) =>
-        response["error"] is { } error
-            ? throw new HyperspaceException(error["message"]!.GetValue<string>(), (string?)error["data"]?["code"] ?? GetProtocolCode((int?)error["code"]))
-            : response["result"];
+    /// <exception cref="NoResponseException">The peer is stopping, or its database is unavailable.</exception>
+    public static JsonNode? GetResult(JsonNode response)
+    {
+        if (response["error"] is not { } error)
+        {
+            return response["result"];
+        }
+
+        var (message, data) = (error["message"]!.GetValue<string>(), error["data"]);
+        if (data?["unavailable"] is not null)
+        {
+            throw new NoResponseException(data["unstarted"] is null ? AttemptFailure.Lost : AttemptFailure.Unreachable, message);
+        }
+
+        throw new HyperspaceException(message, (string?)data?["code"] ?? GetProtocolCode((int?)error["code"]));
+    }
 
     private static string GetProtocolCode(int? number) =>
         number switch

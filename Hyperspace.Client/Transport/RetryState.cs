@@ -48,7 +48,7 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
         }
 
         _wasBusy = isBusy;
-        _mayHaveRun |= failure == AttemptFailure.Lost;
+        _mayHaveRun |= failure is AttemptFailure.Lost or AttemptFailure.Unanswered;
         _failingSince ??= time.GetTimestamp();
         if (!call.CanRepeat(_mayHaveRun) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure))
         {

@@ -271,6 +271,7 @@ internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
             throw new CommandException(error.FindString("message")!, error.FindMember("data")?.FindString("code"))
             {
                 JsonRpcCode = error.FindMember("code")?.GetInt32(),
+                IsUnavailable = error.FindMember("data")?.FindMember("unavailable") is not null,
             };
         }
 

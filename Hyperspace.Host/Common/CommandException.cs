@@ -18,6 +18,9 @@ internal sealed class CommandException(string message, string? code = null, int 
     /// <summary>The JSON-RPC error number, or null if the peer did not return this error.</summary>
     public int? JsonRpcCode { get; init; }
 
+    /// <summary>Whether the peer is stopping or has lost its database, so that a request which is safe to repeat can succeed later.</summary>
+    public bool IsUnavailable { get; init; }
+
     /// <summary>Creates the error for Ctrl-C. A command that can pay states in <paramref name="outcome"/> whether money moved.</summary>
     public static CommandException Canceled(string outcome) => new($"The command was canceled. {outcome}", CanceledCode);
 

@@ -130,18 +130,14 @@ internal static class ApiServer
         }
 
         using var buffer = new PooledBuffer();
-        var reply = await dispatcher.DispatchAsync(call, null, buffer, context.RequestAborted);
-        if (reply.IsEmpty)
+        var reply = await Heartbeats.SendUntilAsync(context.Response, dispatcher.DispatchAsync(call, null, buffer, context.RequestAborted));
+        if (reply.IsEmpty && !context.Response.HasStarted)
         {
             context.Response.StatusCode = (int)HttpStatusCode.NoContent;
             return;
         }
 
-        context.Response.ContentType = "application/json";
-
-        // Without a content length, the response is chunked and the final chunk costs an extra packet.
-        context.Response.ContentLength = reply.Length;
-        await context.Response.BodyWriter.WriteAsync(reply);
+        await Heartbeats.CompleteAsync(context.Response, reply);
     }
 
     private static async Task ServeSocketAsync(HttpContext context, JsonRpcDispatcher dispatcher, IHostApplicationLifetime lifetime)

@@ -224,7 +224,7 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
         const string Problem = "This process runs a different build than the leader, so it forwards all requests. Upgrade the remaining processes.";
         _status.JoinProblem = Problem;
         WarnOfIdleness(Problem);
-        using var tunnel = new LeaderTunnel(leader, options.DataDirectory);
+        using var tunnel = new LeaderTunnel(leader, options.DataDirectory, _status.Name);
         await using var services = new ServiceCollection()
             .AddLogging(log.AddTo)
             .AddHttpForwarder()

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
@@ -29,6 +30,7 @@ internal sealed class FollowerListener : IDisposable
         IReadOnlyActorRegistry registry,
         IPeerDirectory directory,
         IHttpForwarder proxy,
+        PeerOptions options,
         ILogger<JsonRpcDispatcher> logger
     )
     {
@@ -37,7 +39,8 @@ internal sealed class FollowerListener : IDisposable
         _agents = agents;
         _dispatcher = new(
             methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),
-            logger
+            logger,
+            options
         );
         _leader = new(proxy, agents.ConnectToLeaderAsync);
     }

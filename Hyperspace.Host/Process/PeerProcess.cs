@@ -383,7 +383,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<StorageReport>();
         services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
         services.AddSingleton<GracefulStop>().AddSingleton<ClientFiles>().AddSingleton<FileEndpoint>();
-        services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
+        services.AddSingleton(s => new JsonRpcDispatcher(
+            ApiMethods.All(s),
+            s.GetRequiredService<ILogger<JsonRpcDispatcher>>(),
+            s.GetRequiredService<PeerOptions>()
+        ));
         services.AddSingleton<AkkaRemoteServer>();
         services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);
         services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());

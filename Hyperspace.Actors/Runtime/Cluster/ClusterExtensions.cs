@@ -34,17 +34,15 @@ internal static class ClusterExtensions
         var cluster = new PeerCluster(options.Leader is { } address ? Address.Parse(address) : null, RealTime.Clock);
         var leaderStatus = cluster.IsLeader ? options.Database?.Status : null;
         var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, RealTime.Clock), (caller, closing) =>
-            ForwardedConnection.ServeAsync(
-                caller,
-                caller.NegotiatedApplicationProtocol switch
-                {
-                    var protocol when protocol == ClusterConnection.PayProtocol => leaderStatus?.Pay,
-                    var protocol when protocol == ClusterConnection.AgentProtocol => leaderStatus?.Agents,
-                    _ => leaderStatus?.Api,
-                },
-                closing
-            )
-        );
+        {
+            var api = caller.NegotiatedApplicationProtocol switch
+            {
+                var protocol when protocol == ClusterConnection.PayProtocol => leaderStatus?.Pay,
+                var protocol when protocol == ClusterConnection.AgentProtocol => leaderStatus?.Agents,
+                _ => leaderStatus?.Api,
+            };
+            return cluster.Forwarded.ServeAsync(caller, ended => ForwardedConnection.ServeAsync(caller, api, ended), closing);
+        });
         builder
             .AddSetup(cluster)
             .AddHocon(GetSettings(), HoconAddMode.Prepend)
@@ -52,7 +50,7 @@ internal static class ClusterExtensions
             .AddHocon(ClusterSingleton.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(DistributedData.DefaultConfig(), HoconAddMode.Append)
             .AddSetup(transport)
-            .WithClustering(new ClusterOptions { LogInfo = false })
+            .WithClustering(new ClusterOptions { LogInfo = false, Roles = [options.Database?.Status.Name ?? "process"] })
             .WithActors((system, registry) => Start(system, registry, cluster))
             .WithActors(
                 (system, _) =>
@@ -85,7 +83,8 @@ internal static class ClusterExtensions
     {
         var leader = PeerCluster.For(follower)!.LeaderAddress!;
         var certificate = follower.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
-        return await ForwardedConnection.OpenAsync($"{leader.Host}:{leader.Port}", certificate, protocol, cancellationToken).ConfigureAwait(false);
+        var name = Akka.Cluster.Cluster.Get(follower).SelfRoles.Single();
+        return await ForwardedConnection.OpenAsync($"{leader.Host}:{leader.Port}", certificate, protocol, name, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task JoinAsync(ActorSystem system, IActorRegistry registry, Type[] keys)

@@ -1,4 +1,5 @@
 using System.Net;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.Common;
 
@@ -10,6 +11,12 @@ public sealed class ProcessStatus
 {
     private int _calls;
     private long _served;
+
+    /// <summary>A random name for this process, in the form of a DNS label.</summary>
+    public string Name { get; } = $"process-{Guid.NewGuid():N}";
+
+    /// <summary>The state of the database, as this process's heartbeats find it.</summary>
+    public DatabaseAvailability Availability { get; } = new(RealTime.Clock);
 
     /// <summary>The number of MCP tool calls currently running in this process.</summary>
     public int InFlightCallCount => Volatile.Read(ref _calls);

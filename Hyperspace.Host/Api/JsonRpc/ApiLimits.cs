@@ -52,4 +52,7 @@ internal static class ApiLimits
 
     /// <summary>The maximum number of notifications that await a remote stream's demand. Then tokens wait, and progress reports are dropped.</summary>
     public const int MaxRemoteNotifications = 4;
+
+    /// <summary>How long a tool keeps running after a remote client has disconnected. Such a client may first have to notice a frozen process.</summary>
+    public static readonly TimeSpan RemoteRetryWindow = TimeSpan.FromSeconds(90);
 }

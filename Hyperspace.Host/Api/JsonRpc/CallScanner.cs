@@ -21,7 +21,7 @@ internal static class CallScanner
         {
             "recursive.run" or "recursive.get" or "tool.drain" or "lessons.poll" => true,
 
-            // A client cannot repeat these, so it needs their confirmation.
+            // A client cannot always repeat these, so it needs their confirmation.
             "recursive.answer" or "recursive.resume" => Find(call, "wait"u8, depth: 2).TokenType != JsonTokenType.False,
             _ => false,
         };

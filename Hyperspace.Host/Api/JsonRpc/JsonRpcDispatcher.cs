@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
@@ -17,13 +18,14 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Dispatches JSON-RPC 2.0 messages (jsonrpc.org/specification): single calls, notifications and batches. Parameters must be passed by name. The dispatcher
 /// does not handle transport or authentication, and does not implement any methods itself.
 /// </summary>
-internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger)
+internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger, PeerOptions? options = null)
 {
     private const int MaxDepth = 64;
     private const int MaxEchoedNameLength = 128;
     private static readonly JsonDocumentOptions ReadOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     private readonly Dictionary<string, ApiMethod> _methods = methods.ToDictionary(m => m.Name, StringComparer.Ordinal);
+    private readonly DatabaseAvailability? _database = options?.Database?.Status.Availability;
 
     public IReadOnlyCollection<ApiMethod> Methods => _methods.Values;
 
@@ -133,6 +135,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             SetSpanName(TraceActivity.Current, method.Name);
             using var trace = ContinueTrace(parameters, method.Name);
             RequestScope.Begin(method, parameters);
+            _database?.Admit(method);
             buffer.Write("{\"jsonrpc\":\"2.0\",\"result\":"u8);
             await method.CallAsync(parameters, client, buffer, cancellationToken);
             if (RequestScope.Notice is { } notice)
@@ -146,7 +149,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         }
         catch (JsonRpcException e)
         {
-            return isNotification && e.Code != JsonRpcException.InvalidRequest ? [] : ErrorReply(id, e);
+            var error = await _database.ExplainAsync(e);
+            return isNotification && e.Code != JsonRpcException.InvalidRequest ? [] : ErrorReply(id, error);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -160,7 +164,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 e is System.Data.Common.DbException
                     ? ("The peer's storage failed. Check the free disk space and the peer's log, then retry.", ErrorCodes.JournalFailed)
                     : ("Internal error. See the peer's log for details.", ErrorCodes.Internal);
-            return isNotification ? [] : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, message, code));
+            var error = await _database.ExplainAsync(new(JsonRpcException.InternalError, message, code));
+            return isNotification ? [] : ErrorReply(id, error);
         }
     }
 

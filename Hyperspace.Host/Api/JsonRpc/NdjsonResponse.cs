@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Api.JsonRpc;
@@ -13,8 +12,6 @@ internal sealed class NdjsonResponse(HttpContext context, CancellationToken stop
 {
     /// <summary>The media type that a client must list in its <c>Accept</c> header to get a streamed response.</summary>
     public const string ContentType = "application/x-ndjson";
-
-    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(15);
 
     private readonly Channel<byte[]> _lines = Channel.CreateBounded<byte[]>(new BoundedChannelOptions(ApiLimits.MaxQueuedMessages) { SingleReader = true });
 
@@ -34,10 +31,7 @@ internal sealed class NdjsonResponse(HttpContext context, CancellationToken stop
         context.Response.Headers["X-Accel-Buffering"] = "no";
         await context.Response.StartAsync(Closed);
 
-        // A proxy closes a quiet connection. A space is valid before the next line's JSON.
-        using var heartbeat = RequestScope.Caller.IsRemote
-            ? RealTime.Clock.CreateTimer(_ => _lines.Writer.TryWrite([(byte)' ']), null, HeartbeatInterval, HeartbeatInterval)
-            : null;
+        using var heartbeats = Heartbeats.Start(space => _lines.Writer.TryWrite(space));
         var writing = WriteAsync();
         try
         {

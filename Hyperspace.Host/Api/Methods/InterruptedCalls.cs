@@ -81,7 +81,7 @@ internal sealed class InterruptedCalls(
 
     // The flag makes the SDKs repeat the call, as they do after a lost connection.
     private static JsonRpcException CreateStoppingError(string message) =>
-        JsonRpcException.FromRefusal(new(ErrorCodes.PeerUnreachable, message) { Data = """{"stopping":true}""" });
+        JsonRpcException.FromRefusal(new(ErrorCodes.PeerUnreachable, message) { Data = """{"unavailable":true}""" });
 
     private async Task<InvocationResult> InvokeOrResumeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
@@ -239,7 +239,8 @@ internal sealed class InterruptedCalls(
     private async Task ExpireAsync(Call call)
     {
         var removed = call.Removed.Task;
-        await removed.WaitAsync(ToolCommands.RetryWindow, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var window = RequestScope.Caller.IsRemote ? ApiLimits.RemoteRetryWindow : ToolCommands.RetryWindow;
+        await removed.WaitAsync(window, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
         if (!Stopping.IsCancellationRequested && !removed.IsCompleted && !IsAwaited(call))

@@ -152,7 +152,7 @@ internal static class TaskCommand
         var started = RealTime.Clock.GetTimestamp();
         while (await Task.WhenAny(result, Task.Delay(ProgressInterval, RealTime.Clock)) != result)
         {
-            var current = await cli.Api.CallAsync(new RecursiveGet(task.TaskId, ProgressOnly: true), cli.Token);
+            var current = await GetTaskAsync(cli.Api, new(task.TaskId, ProgressOnly: true), cli.Token);
             line.Show(current.Progress!, current.Spent, RealTime.Clock.GetElapsedTime(started), Print.GetWidth(Terminal.Error));
         }
 
@@ -167,11 +167,27 @@ internal static class TaskCommand
             using var pollTimeout = new TimedCancellation(LongPollTimeout, RealTime.Clock, cancellationToken);
             try
             {
-                return await client.CallAsync(new RecursiveGet(taskId, Wait: true), pollTimeout.Token);
+                return await GetTaskAsync(client, new(taskId, Wait: true), pollTimeout.Token);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
                 // The task is still running. Poll again.
+            }
+        }
+    }
+
+    /// <summary>Reads a task, and waits while the peer's database is unavailable, because the task continues afterwards.</summary>
+    private static async Task<TaskResult> GetTaskAsync(ApiClient client, RecursiveGet request, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await client.CallAsync(request, cancellationToken);
+            }
+            catch (CommandException e) when (e.IsUnavailable)
+            {
+                await Task.Delay(ProgressInterval, RealTime.Clock, cancellationToken);
             }
         }
     }

@@ -87,11 +87,9 @@ internal sealed class TaskWorker(
         await Task.WhenAll(_executions);
     }
 
-    /// <summary>
-    /// Returns whether an exception means that the peer is temporarily unavailable. Returns false if the exception has an error code, because an error code
-    /// shows that the peer responded.
-    /// </summary>
-    public static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null, JsonRpcCode: null };
+    /// <summary>Returns whether an exception means that the peer did not respond, or has reported that it is temporarily unavailable.</summary>
+    public static bool IsPeerUnavailable(Exception e) =>
+        e is WebSocketException or HttpRequestException or CommandException { Code: null, JsonRpcCode: null } or CommandException { IsUnavailable: true };
 
     private async Task ServeAsync(ApiClient peer, CancellationToken cancellationToken)
     {

@@ -2,9 +2,11 @@ using System.Buffers;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Http;
@@ -17,7 +19,7 @@ namespace Hyperspace.Host.Endpoints.Files;
 /// Serves <c>PUT /files?name=NAME&amp;mimeType=TYPE</c>, which returns a reference, and <c>GET /files/HASH</c>. A refusal is
 /// <c>{"error": MESSAGE, "code": CODE}</c>.
 /// </summary>
-internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
+internal sealed class FileEndpoint(ClientFiles files, PeerOptions options, TimeProvider time)
 {
     public const string BasePath = "/files";
 
@@ -60,8 +62,21 @@ internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
         }
     }
 
-    private static Task RefuseAsync(HttpContext context, Refusal refusal)
+    private async Task RefuseAsync(HttpContext context, Refusal refusal)
     {
+        // A heartbeat has sent status 200, which only a broken connection can take back.
+        if (context.Response.HasStarted)
+        {
+            context.Abort();
+            return;
+        }
+
+        if (await DatabaseOutages.HasCausedAsync(options.Database?.Status.Availability, refusal.Code))
+        {
+            await RespondAsync(context, HttpStatusCode.ServiceUnavailable, new() { ["error"] = DatabaseOutages.Message });
+            return;
+        }
+
         var status = refusal.Code switch
         {
             ErrorCodes.NotFound => HttpStatusCode.NotFound,
@@ -71,16 +86,13 @@ internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
             ErrorCodes.JournalFailed => HttpStatusCode.InsufficientStorage,
             _ => HttpStatusCode.BadRequest,
         };
-        return RespondAsync(context, status, new() { ["error"] = refusal.Message, ["code"] = refusal.Code });
+        await RespondAsync(context, status, new() { ["error"] = refusal.Message, ["code"] = refusal.Code });
     }
 
-    private static async Task RespondAsync(HttpContext context, HttpStatusCode status, JsonObject json)
+    private static Task RespondAsync(HttpContext context, HttpStatusCode status, JsonObject json)
     {
-        var body = JsonSerializer.SerializeToUtf8Bytes(json);
         context.Response.StatusCode = (int)status;
-        context.Response.ContentType = "application/json";
-        context.Response.ContentLength = body.Length;
-        await context.Response.BodyWriter.WriteAsync(body);
+        return Heartbeats.CompleteAsync(context.Response, JsonSerializer.SerializeToUtf8Bytes(json));
     }
 
     private async Task DownloadAsync(HttpContext context, string hash) =>
@@ -90,7 +102,7 @@ internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
     {
         var (name, mimeType) = (GetParameter("name"), GetParameter("mimeType"));
 
-        // A client cannot send a stream again after a refusal. The wait ends before a proxy's usual timeout of one minute.
+        // A client cannot send a stream again after a refusal. The wait ends before the client or its proxy gives up on a silent peer.
         using var wait = new TimedCancellation(FileLimits.IdleTimeout / 2, time, context.RequestAborted);
         using var writer = await files.BeginWriteAsync(name, mimeType, context.Request.ContentLength ?? 0, wait.Token);
         LiftBodyLimits(context);
@@ -98,7 +110,8 @@ internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
         {
             if (await ReadAsync(context, piece => writer.Write(piece.Span)) is not { } refusal)
             {
-                await RespondAsync(context, HttpStatusCode.OK, (await files.CommitAsync(writer, name, mimeType)).ToJson());
+                var file = await Heartbeats.SendUntilAsync(context.Response, files.CommitAsync(writer, name, mimeType));
+                await Heartbeats.CompleteAsync(context.Response, JsonSerializer.SerializeToUtf8Bytes(file.ToJson()));
                 return;
             }
 

@@ -114,7 +114,8 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
     internal static JsonRpcDispatcher CreateDispatcher(IServiceProvider services) =>
         new(
             [.. services.GetRequiredService<JsonRpcDispatcher>().Methods, .. ActivatorUtilities.CreateInstance<FilePieceMethods>(services).All()],
-            services.GetRequiredService<ILogger<JsonRpcDispatcher>>()
+            services.GetRequiredService<ILogger<JsonRpcDispatcher>>(),
+            services.GetRequiredService<PeerOptions>()
         );
 
     private bool IsAllowed(X509Certificate2 client, ScopedTokens tokens)

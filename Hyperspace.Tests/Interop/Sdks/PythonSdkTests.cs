@@ -18,6 +18,7 @@ public class PythonSdkTests
     [InlineData("test_functions")]
     [InlineData("test_typed")]
     [InlineData("test_outages")]
+    [InlineData("test_silence")]
     [InlineData("test_running_task")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers.RealPeers")]

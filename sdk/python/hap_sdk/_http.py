@@ -60,28 +60,62 @@ def _default_tls() -> ssl.SSLContext:
 
 
 def keep_alive(connection: Any) -> None:
-    """Send TCP probes. Without them, an offer or a task would wait forever for a machine that has vanished."""
+    """Send TCP probes. They find a vanished machine during a file's transfer, which may be silent for long."""
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for name, value in (("TCP_KEEPIDLE", 10), ("TCP_KEEPALIVE", 10), ("TCP_KEEPINTVL", 10), ("TCP_KEEPCNT", 3)):
         if hasattr(socket, name):
             connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
 
+class Silent(ConnectionError):
+    """Raised when a remote peer has stopped sending heartbeats."""
+
+
+class Silence:
+    """Counts the intervals in which one operation waits for a remote peer. It reads no clock, so a pause of this process counts as one interval."""
+
+    INTERVAL = 5.0
+    """The time in seconds between a remote peer's heartbeats."""
+    LIMIT = 40.0
+    """The time in seconds after which a connection is lost. It exceeds a balancer's timeout, so that the balancer notices first."""
+    # Buffers hide the progress of an upload, so it gets the time that the slowest link needs.
+    _MIN_BYTES_PER_SECOND = 4096
+
+    def __init__(self, pending_bytes: int) -> None:
+        """pending_bytes: The number of bytes that the peer must receive or load before it can respond."""
+        self._remaining = self.LIMIT + pending_bytes // self._MIN_BYTES_PER_SECOND
+
+    def count_interval(self) -> None:
+        """Raise Silent at the limit."""
+        self._remaining -= self.INTERVAL
+        if self._remaining <= 0:
+            raise Silent(f"it sent nothing for {self.LIMIT:g} s")
+
+
 class NoResponse(Exception):
     """Raised when a call gets no response, or a response from something other than the peer."""
 
     def __init__(
-        self, advice: str, *, code: Optional[str] = None, was_sent: bool = False, is_starting: bool = False, was_running: bool = False
+        self,
+        advice: str,
+        *,
+        code: Optional[str] = None,
+        was_sent: bool = False,
+        is_starting: bool = False,
+        was_running: bool = False,
+        is_unanswered: bool = False,
     ) -> None:
         """Create the error.
 
         was_sent: Whether the peer may have executed the call.
         is_starting: Whether the peer is starting and will accept calls soon.
         was_running: Whether a peer wrote its address but is no longer reachable.
+        is_unanswered: Whether the call timed out without any sign that the peer is alive.
         """
         super().__init__(advice)
         self.code = code or ("CONNECTION_LOST" if was_sent else "NO_PEER")
         self.advice, self.was_sent, self.is_starting, self.was_running = advice, was_sent, is_starting, was_running
+        self.is_unanswered = is_unanswered
 
 
 class Challenge:
@@ -170,15 +204,16 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
     """Raise an error unless the response has status 200."""
     if response.status == 200:
         return
+    refusal: Dict[str, str] = json.loads(body) if body.startswith(b'{"error":"') else {}
     if response.status == 503:
-        raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=not address.is_remote, was_running=True)
+        raise NoResponse(refusal.get("error", f"The peer at {address} is still starting. Check its log."), is_starting=not address.is_remote, was_running=True)
     if response.status in (500, 502, 504):
-        raise NoResponse(f"The proxy at {address} returned HTTP {response.status}. Check that the peer is running.", was_sent=True)
+        advice = f"The proxy at {address} returned HTTP {response.status}. Check that the peer is running."
+        raise NoResponse(advice, was_sent=True, is_unanswered=response.status == 504)
     if response.status == 401 or response.getheader("WWW-Authenticate"):
         remedy = "Set HYPERSPACE_TOKEN to a remote token" if address.is_remote else "Pass its data directory, or a token"
         advice = f"The peer at {address} rejected the token. {remedy} from 'hyperspace token create'."
         raise NoResponse(advice, code="UNAUTHORIZED")
-    refusal: Dict[str, str] = json.loads(body) if body.startswith(b'{"error":"') else {}
     if "code" in refusal and response.status != 429:
         raise HAPError(refusal["code"], refusal["error"])
     text = body.decode("utf-8", "replace").strip()[:500]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import hmac
 import json
+import ssl
 import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -38,6 +39,12 @@ class FakePeer:
         (self.directory / "api-token").write_text(TOKEN)
         self._thread = threading.Thread(target=self._server.serve_forever, args=(0.01,))
         self._thread.start()
+
+    def use_tls(self, pem: str) -> None:
+        """Serve later connections over TLS, with a file that holds the certificate and its key."""
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(pem)
+        self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)
 
     def stop(self) -> None:
         """Stop the server but leave its files, as kill -9 would."""

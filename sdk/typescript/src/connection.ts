@@ -1,11 +1,11 @@
 import { LocalTransport } from '#node'
-import { type CallOptions, type Method, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
+import { type CallOptions, type Method, type RecursiveAnswerParams, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
 import { BurstCounter } from './bursts.js'
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
 import { parseWithFiles, uploadAll, withEncodedBody } from './stored-files.js'
-import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, rpcRequestOf } from './transport.js'
+import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, UnansweredError, rpcRequestOf } from './transport.js'
 import { WaitMonitor } from './waits.js'
 
 const defaultConnectTimeoutMs = 60_000
@@ -66,6 +66,7 @@ export class Connection {
     if (uploaded instanceof Promise) params = await uploaded
     const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
     if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) return this.#continueTask(method, params, options)
+    if (method === 'recursive.answer') params = await this.#nameQuestion(params as RecursiveAnswerParams, options)
     this.#bursts.add(method, params)
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
@@ -77,7 +78,15 @@ export class Connection {
     return this.#long.run(`${method} ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#waits.watch(watched, send))
   }
 
-  /** An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer. */
+  /** An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason. */
+  async #nameQuestion(answer: RecursiveAnswerParams, options: CallOptions): Promise<object> {
+    if (typeof answer.round === 'number') return answer
+    const { questions } = (await this.call('recursive.get', { taskId: answer.taskId, progressOnly: true }, options)) as TaskResult
+    const [question, other] = questions.filter(({ stepId }) => stepId === (answer.stepId ?? stepId))
+    return question && !other ? { ...answer, stepId: question.stepId, round: question.round } : answer
+  }
+
+  /** The wait is a request of its own, which is safe to repeat even if the first one is not. */
   async #continueTask(method: Method, params: object, options: CallOptions): Promise<unknown> {
     const { taskId } = (await this.call(method, { ...params, wait: false }, options)) as TaskResult
     return this.call('recursive.get', { taskId, wait: true }, options).catch((cause: unknown) => {
@@ -117,15 +126,26 @@ export class Connection {
   /** Calls a method and yields every message: notifications and the response. For a subscription, notifications continue after the response. */
   async *messages(method: Method, params: object, options: CallOptions = {}): AsyncGenerator<Message, void> {
     const call = new Call(method, params)
-    const response = await this.#withRetries(call, options, () => this.#request(call, rpcRequestOf(call.body, 'application/x-ndjson'), options))
+    // The first message can still report an unavailable peer.
+    const [first, rest] = await this.#withRetries(call, options, async () => {
+      const messages = this.#read(call, await this.#request(call, rpcRequestOf(call.body, 'application/x-ndjson'), options))
+      return [await messages.next(), messages] as const
+    })
     try {
-      for await (const line of readLines(response)) {
-        const message = this.#parse(call, line)
-        if (!message.method) call.resultOf(message)
-        yield message
-      }
+      if (!first.done) yield first.value
+      yield* rest
     } catch (error) {
       throw error instanceof HyperspaceError || options.signal?.aborted ? error : call.connectionError(error, this.#transport.remedy)
+    } finally {
+      await rest.return()
+    }
+  }
+
+  async *#read(call: Call, response: Reply): AsyncGenerator<Message, void> {
+    for await (const line of readLines(response)) {
+      const message = this.#parse(call, line)
+      if (!message.method) call.resultOf(message)
+      yield message
     }
   }
 
@@ -141,7 +161,12 @@ export class Connection {
   }
 
   #parse({ method }: Call, json: string): Message {
-    return (returnsFiles.test(method) ? parseWithFiles(this, json) : JSON.parse(json)) as Message
+    try {
+      return (returnsFiles.test(method) ? parseWithFiles(this, json) : JSON.parse(json)) as Message
+    } catch (error) {
+      // A proxy that ends a response by closing its connection can cut it off after the heartbeats.
+      throw error instanceof SyntaxError ? new NoResponseError(true, 'its response is incomplete') : error
+    }
   }
 
   async #withRetries<T>(call: Call, { signal, connectTimeoutMs }: CallOptions, send: () => Promise<T>): Promise<T> {
@@ -159,7 +184,8 @@ export class Connection {
         this.#transport.forget?.()
         this.#hasReachedPeer ||= isLost
         mayHaveRun ||= isLost
-        if (outage?.isBusy !== isBusy || (isLost && Date.now() - sentAt >= minStableConnectionMs)) outage = { since: Date.now(), backoff: initialBackoffMs, isBusy }
+        const wasStable = isLost && !(error instanceof UnansweredError) && Date.now() - sentAt >= minStableConnectionMs
+        if (outage?.isBusy !== isBusy || wasStable) outage = { since: Date.now(), backoff: initialBackoffMs, isBusy }
         if ((mayHaveRun && !call.isRetryable) || Date.now() - outage.since >= (connectTimeoutMs ?? this.#timeoutAfter(call, error))) {
           if (isBusy && !mayHaveRun) throw call.createError('RATE_LIMITED', (error as Error).message)
           throw error instanceof NoAddressError && !mayHaveRun ? error : call.connectionError(new NoResponseError(mayHaveRun, error), this.#transport.remedy)
@@ -187,9 +213,10 @@ export class Connection {
     this.#hasReachedPeer = true
     if (status === 200 || status === 206) return response
     const text = await readBody(response)
-    if (status === 503) throw new NoResponseError(false, 'The peer is starting.')
-    if ([500, 502, 504].includes(status)) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
+    if (status === 504) throw new UnansweredError('the proxy returned HTTP 504')
+    if (status === 500 || status === 502) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
     const refusal = (text.startsWith('{"error":"') ? JSON.parse(text) : {}) as { error?: string; code?: string }
+    if (status === 503) throw new NoResponseError(false, refusal.error ?? 'The peer is starting.')
     const advice = refusal.error ?? `The peer returned HTTP ${status}: ${text.slice(0, 500)}`
     if (isUnauthorized) throw call.createError('UNAUTHORIZED', advice)
     throw status === 429 ? new BusyError(advice) : call.createError(refusal.code ?? 'REFUSED', advice)
@@ -220,7 +247,7 @@ class Call {
     params: object,
   ) {
     const retryPolicy = method === 'files' || methods[method]
-    this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
+    this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string' || (method === 'recursive.answer' && typeof Object(params).round === 'number')
     const isRun = method === 'selfImproving.recordTrajectory'
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
     if (typeof retryPolicy === 'string') this.key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : crypto.randomUUID()))
@@ -236,7 +263,7 @@ class Call {
   resultOf({ error, result }: Message): unknown {
     if (!error) return result
     const { code, ...data } = error.data ?? {}
-    if (data.stopping) throw new NoResponseError(true, 'it is stopping')
+    if (data.unavailable) throw new NoResponseError(!data.unstarted, error.message)
     throw this.createError(code ?? protocolErrors[error.code] ?? 'INTERNAL', error.message, { data })
   }
 

@@ -58,7 +58,7 @@ export class StoredFile implements FileReference {
   async *stream(options?: CallOptions): AsyncGenerator<Uint8Array, void> {
     const mismatch = () => new HyperspaceError('NOT_FOUND', `The file does not have the ${this.size} bytes that its reference states. Pass the reference unchanged.`)
     let offset = 0
-    for await (const piece of download(connections.get(this)!, this.$file, options ?? {})) {
+    for await (const piece of download(connections.get(this)!, this.$file, this.size, options ?? {})) {
       if ((offset += piece.length) > this.size) throw mismatch()
       yield piece
     }
@@ -88,9 +88,9 @@ export class StoredFile implements FileReference {
 }
 
 /** Yields a file's contents. After a lost connection, it continues where it stopped. */
-async function* download(connection: Connection, hash: string, options: CallOptions): AsyncGenerator<Uint8Array, void> {
+async function* download(connection: Connection, hash: string, responseSize: number, options: CallOptions): AsyncGenerator<Uint8Array, void> {
   for (let [offset, stalls] = [0, 0]; ; ) {
-    const request: PeerRequest = { method: 'GET', path: `files/${encodeURIComponent(hash)}`, headers: offset ? { range: `bytes=${offset}-` } : {} }
+    const request: PeerRequest = { method: 'GET', path: `files/${encodeURIComponent(hash)}`, headers: offset ? { range: `bytes=${offset}-` } : {}, responseSize }
     const { status, body } = await connection.transfer(options, send => send(request, options.signal))
     // A proxy may ignore the range.
     let position = status === 206 ? offset : 0

@@ -1,4 +1,5 @@
 import { HyperspaceError } from './errors.js'
+import { SilenceError, SilenceWatch } from './silence.js'
 
 /** Options for locating or starting a peer. */
 export interface PeerOptions {
@@ -41,6 +42,8 @@ export interface PeerRequest {
   body?: string | Uint8Array | AsyncIterable<Uint8Array>
   /** The size of a streamed body in bytes, if it is known. */
   size?: number | undefined
+  /** The size of a requested file in bytes. The peer may have to load it before it responds. */
+  responseSize?: number
 }
 
 /** Sends requests to a peer. */
@@ -61,6 +64,13 @@ export class NoResponseError extends Error {
     cause: unknown,
   ) {
     super(cause instanceof Error ? cause.message : String(cause), { cause })
+  }
+}
+
+/** The request may have been received, but nothing shows that the peer is alive. */
+export class UnansweredError extends NoResponseError {
+  constructor(cause: unknown) {
+    super(true, cause)
   }
 }
 
@@ -119,16 +129,20 @@ export class HttpsTransport implements Transport {
     this.#token = token
   }
 
-  async send({ method, path, headers: given, body }: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {
+  async send({ method, path, headers: given, body, size, responseSize = 0 }: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {
     // The error that fetch throws for an invalid header would quote the token.
     if (!this.#token || /[^!-~]/.test(this.#token)) {
       throw new HyperspaceError('UNAUTHORIZED', "A remote peer needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create NAME --remote'.")
     }
     const headers = { authorization: `Bearer ${this.#token}`, ...given }
+    const pendingBytes = responseSize + (isStreamed(body) ? (size ?? Infinity) : (body?.length ?? 0))
+    const silence = new SilenceWatch(signal)
     try {
-      const response = await fetch(urlOf(this.#url, path), { method, headers, ...toFetchBody(body), signal: signal ?? null })
-      return { status: response.status, isUnauthorized: response.headers.has('www-authenticate'), body: response.body ?? new Blob([]).stream() }
+      const response = await silence.during(fetch(urlOf(this.#url, path), { method, headers, ...toFetchBody(body), signal: silence.signal }), pendingBytes)
+      return { status: response.status, isUnauthorized: response.headers.has('www-authenticate'), body: silence.read(response.body ?? new Blob([]).stream()) }
     } catch (error) {
+      silence.close()
+      if (error instanceof SilenceError) throw new UnansweredError(error)
       // Only Node.js reports that a request failed before it was sent.
       const cause = ((error as Error).cause ?? error) as { code?: string; syscall?: string }
       if (/CERT|UNABLE_TO_/.test(cause.code ?? '')) {

@@ -123,7 +123,8 @@ test('proxy variables are ignored', async () => {
 })
 
 test('a non-idempotent call is not retried and fails with CONNECTION_LOST', async () => {
-  const never = Object.keys(methods).filter(method => methods[method] === false)
+  // The SDK makes an answer repeatable, by naming its round.
+  const never = Object.keys(methods).filter(method => methods[method] === false && method !== 'recursive.answer')
   assert.ok(never.includes('micropayments.channel.topUp') && never.includes('tool.stream'))
   for (const method of never) {
     const peer = await startFakePeer(dropFirstResponse)
@@ -299,3 +300,70 @@ test('the package can be loaded with require()', () => {
   const { Hyperspace: required } = createRequire(import.meta.url)('../dist/cjs/index.js')
   assert.equal(typeof new required({ data: folder }).tool.invoke, 'function')
 })
+
+const fail = (response, id, data) => response.end(JSON.stringify({ jsonrpc: '2.0', id, error: { code: -32024, message: 'No database.', data: { code: 'JOURNAL_FAILED', ...data } } }))
+
+for (const [data, code] of [[{ unavailable: true, unstarted: true }], [{ unavailable: true }, 'CONNECTION_LOST'], [{}, 'JOURNAL_FAILED']]) {
+  test(`a call that cannot be repeated ends with ${code ?? 'its result'} after the error ${JSON.stringify(data)}`, async () => {
+    const peer = await startFakePeer((response, { id }, count) => (count === 1 ? fail(response, id, data) : reply(response, id, {})))
+    assert.equal((await new Hyperspace({ url: peer.url, token: 't' }).recursive.plan({ task: 'a' }).catch(error => error)).code, code)
+  })
+}
+
+test('an answer names its question, and is repeated after a lost response', async () => {
+  const peer = await startFakePeer((response, { id }, count) => (count === 2 ? response.destroy() : reply(response, id, { questions: [{ stepId: 's', round: count }] })))
+  await new Hyperspace({ url: peer.url, token: 't' }).recursive.answer({ taskId: 't', input: 'Oslo', wait: false })
+  assert.deepEqual(peer.calls.slice(1).map(({ params }) => [params.stepId, params.round]), [['s', 1], ['s', 1]])
+})
+
+/** Replaces the network and the intervals of a remote client. Returns its requests, and a function that lets heartbeat intervals pass. */
+function mockRemotePeer(t) {
+  const [requests, ticks] = [[], new Set()]
+  t.mock.method(globalThis, 'setInterval', tick => ticks.add(tick) && tick)
+  t.mock.method(globalThis, 'clearInterval', tick => ticks.delete(tick))
+  t.mock.method(globalThis, 'fetch', (_, { signal }) => new Promise((resolve, reject) => {
+    let stream
+    const body = new ReadableStream({ start: controller => void (stream = controller) })
+    signal.addEventListener('abort', () => {
+      reject(signal.reason)
+      stream.error(signal.reason)
+    })
+    const send = text => {
+      resolve({ status: 200, headers: new Headers(), body })
+      stream.enqueue(Buffer.from(text))
+    }
+    requests.push({ signal, send, end: () => stream.close() })
+  }))
+  const pass = async intervals => {
+    for (let passed = 0; passed < intervals; passed++) {
+      await new Promise(setImmediate)
+      for (const tick of ticks) tick()
+    }
+  }
+  return { requests, pass, client: new Hyperspace({ url: 'https://peer.example', token: 't' }) }
+}
+
+test('a remote call outlasts any wait with heartbeats, and is repeated when they stop', async t => {
+  const { client, requests, pass } = mockRemotePeer(t)
+  const info = client.node.info()
+  for (let beat = 0; beat < 3; beat++) await pass(7).then(() => requests[0].send(' '))
+  assert.equal(requests[0].signal.aborted, false)
+  await pass(8)
+  assert.equal(requests[0].signal.aborted, true)
+  while (requests.length < 2) await new Promise(setImmediate)
+  requests[1].send(' {"result":{"peerId":"p"}}')
+  requests[1].end()
+  assert.equal((await info).peerId, 'p')
+})
+
+for (const [bytes, intervals] of [[1, 8], [409_600, 28]]) {
+  test(`a remote call of ${bytes} bytes that cannot be repeated is lost after ${intervals} intervals without headers`, async t => {
+    const { client, requests, pass } = mockRemotePeer(t)
+    const planned = client.recursive.plan({ task: 'a'.repeat(bytes) })
+    await pass(intervals - 1)
+    assert.equal(requests[0].signal.aborted, false)
+    await pass(1)
+    await assert.rejects(planned, { code: 'CONNECTION_LOST' })
+    assert.equal(requests.length, 1)
+  })
+}

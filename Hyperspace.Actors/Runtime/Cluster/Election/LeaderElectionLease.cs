@@ -196,6 +196,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             }
             catch (Exception e) when (isFollower && PostgresConnection.IsOutage(e))
             {
+                ReportFailure(e);
                 lastOutageAt = RealTime.Clock.GetTimestamp();
                 if (HasElapsed(lastHeartbeatAt, ClusterLimits.HeartbeatTimeout))
                 {
@@ -298,12 +299,18 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))
         {
+            ReportFailure(e);
+
             // The server can return any error during its own restart or failover. Use a new connection for the next heartbeat.
             await CloseAsync().ConfigureAwait(false);
         }
 
         return true;
     }
+
+    // A full disk needs its operator, so its errors must not look like an outage that passes.
+    private void ReportFailure(Exception e) =>
+        _database.Status.Availability.Report(isDown: e is not PostgresException { SqlState: PostgresErrorCodes.DiskFull });
 
     /// <summary>Reconnects and tries to reacquire the lock. Returns false if another process has become the leader.</summary>
     private async Task<bool> ReacquireAsync(CancellationToken cancellationToken)

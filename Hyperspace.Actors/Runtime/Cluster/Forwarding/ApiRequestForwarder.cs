@@ -198,7 +198,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
             using var limit = new CancellationTokenSource(ForwardingLimits.ConnectTimeout, _time);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
             await using var leaderPoll = _time.CreateTimer(_ => CancelIfLeaderChanged(address, timeout), null, LeaderPollInterval, LeaderPollInterval);
-            return (await ForwardedConnection.OpenAsync(address, _certificate, ClusterConnection.ApiProtocol, timeout.Token).ConfigureAwait(false), address);
+            var opening = ForwardedConnection.OpenAsync(address, _certificate, ClusterConnection.ApiProtocol, _status.Name, timeout.Token);
+            return (await opening.ConfigureAwait(false), address);
         }
         finally
         {

@@ -18,16 +18,18 @@ internal static class ForwardedConnection
     /// <param name="address">The address on which the leader listens for followers.</param>
     /// <param name="certificate">The peer's cluster certificate.</param>
     /// <param name="protocol">Selects the local API or the HTTP 402 endpoint.</param>
+    /// <param name="follower">The name of this process, for <see cref="FollowerConnections"/>.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <inheritdoc cref="ClusterConnection.OpenAsync" path="/exception"/>
     public static async Task<SslStream> OpenAsync(
         string address,
         X509Certificate2 certificate,
         SslApplicationProtocol protocol,
+        string follower,
         CancellationToken cancellationToken
     )
     {
-        var tls = await ClusterConnection.OpenAsync(address, certificate, protocol, cancellationToken).ConfigureAwait(false);
+        var tls = await ClusterConnection.OpenAsync(address, certificate, protocol, follower, cancellationToken).ConfigureAwait(false);
         try
         {
             await tls.ReadExactlyAsync(new byte[ReadyMarker.Length], cancellationToken).ConfigureAwait(false);

@@ -9,7 +9,8 @@ namespace Hyperspace.Actors.Runtime.Cluster.Forwarding;
 /// <summary>Connects to the leader's remote listener without joining its cluster. The connections carry only HTTP, so the builds may differ.</summary>
 /// <param name="leader">The leader.</param>
 /// <param name="dataDirectory">The data directory that contains the cluster certificate.</param>
-public sealed class LeaderTunnel(LeaderEntry leader, string dataDirectory) : IDisposable
+/// <param name="follower">The name of this process.</param>
+public sealed class LeaderTunnel(LeaderEntry leader, string dataDirectory, string follower) : IDisposable
 {
     private readonly X509Certificate2 _certificate = ClusterCertificate.LoadOrCreate(dataDirectory, RealTime.Clock);
     private readonly Address _address = Address.Parse(leader.Address);
@@ -18,7 +19,7 @@ public sealed class LeaderTunnel(LeaderEntry leader, string dataDirectory) : IDi
     /// <inheritdoc cref="ClusterConnection.OpenAsync" path="/exception"/>
     public async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken) =>
         await ForwardedConnection
-            .OpenAsync($"{_address.Host}:{_address.Port}", _certificate, ClusterConnection.AgentProtocol, cancellationToken)
+            .OpenAsync($"{_address.Host}:{_address.Port}", _certificate, ClusterConnection.AgentProtocol, follower, cancellationToken)
             .ConfigureAwait(false);
 
     /// <inheritdoc/>

@@ -42,7 +42,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     public ClusterMembershipActor(PeerCluster cluster)
     {
         _cluster = cluster;
-        Receive<ClusterEvent.UnreachableMember>(unreachable => OnProcessLost(unreachable.Member.Address, "is not responding"));
+        Receive<ClusterEvent.UnreachableMember>(unreachable => OnUnresponsive(unreachable.Member));
         Receive<DisassociatedEvent>(broken => OnDisconnected(broken.RemoteAddress));
         Receive<ClusterEvent.MemberUp>(up => OnUp(up.Member.Address));
         Receive<ActorIdentity>(OnWorkerFound);
@@ -90,6 +90,17 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         _akka.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.UnreachableMember));
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+    }
+
+    // A follower that disconnected first is alive or has closed its connections, so the requests that it forwards are left alone.
+    private void OnUnresponsive(Member process)
+    {
+        if (!_downed.Contains(process.Address) && OtherFollowers.Contains(process.Address))
+        {
+            _cluster.Forwarded.Close(process.Roles);
+        }
+
+        OnProcessLost(process.Address, "is not responding");
     }
 
     private void OnDisconnected(Address process)

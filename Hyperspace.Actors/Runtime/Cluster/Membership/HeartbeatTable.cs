@@ -40,6 +40,7 @@ internal static class HeartbeatTable
             (status.IsMember ? null : status.JoinProblem) ?? ""
         );
         await using var leader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        status.Availability.Report(isDown: false);
         var hasLeader = await leader.ReadAsync(cancellationToken).ConfigureAwait(false);
         status.LeaderAddress = hasLeader ? leader[0] as string : null;
         status.LeaderEntry =

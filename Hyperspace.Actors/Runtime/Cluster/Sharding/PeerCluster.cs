@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Cluster;
+using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
@@ -25,6 +26,9 @@ internal sealed class PeerCluster : Setup
     }
 
     public TimeProvider Time { get; }
+
+    /// <summary>The connections that followers forward to this process.</summary>
+    public FollowerConnections Forwarded { get; } = new();
 
     /// <summary>Whether this process is the leader.</summary>
     public bool IsLeader => LeaderAddress is null;

@@ -25,6 +25,7 @@ internal static class ClusterConnection
     /// <param name="address">The address of the process, as HOST:PORT.</param>
     /// <param name="certificate">The peer's cluster certificate.</param>
     /// <param name="protocol">The ALPN protocol to request, or null for Akka.Remote.</param>
+    /// <param name="follower">The name of the follower that forwards the connection, or null for Akka.Remote.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <exception cref="SocketException">No process is listening at the address.</exception>
     /// <exception cref="IOException">The connection was lost.</exception>
@@ -33,6 +34,7 @@ internal static class ClusterConnection
         string address,
         X509Certificate2 certificate,
         SslApplicationProtocol? protocol,
+        string? follower,
         CancellationToken cancellationToken
     )
     {
@@ -47,6 +49,7 @@ internal static class ClusterConnection
             tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
             var options = ClusterCertificate.CreateClientOptions(certificate);
             options.ApplicationProtocols = protocol is { } wanted ? [wanted] : null;
+            options.TargetHost = follower ?? options.TargetHost;
             await tls.AuthenticateAsClientAsync(options, cancellationToken).ConfigureAwait(false);
             return tls;
         }

@@ -61,7 +61,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
         {
             using var limit = new CancellationTokenSource(ClusterListener.HandshakeTimeout, RealTime.Clock);
             var tls = await ClusterConnection
-                .OpenAsync($"{remoteAddress.Host}:{remoteAddress.Port}", _setup.Certificate, null, limit.Token)
+                .OpenAsync($"{remoteAddress.Host}:{remoteAddress.Port}", _setup.Certificate, protocol: null, follower: null, limit.Token)
                 .ConfigureAwait(false);
             var association = new ClusterAssociation(_self!, remoteAddress, tls);
             RunAsync(association, CancellationToken.None).LogFailure(System.Log, "serve a cluster connection");

@@ -136,6 +136,8 @@ class Caller:
         waits = method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method])
         if waits and method in ("recursive.answer", "recursive.resume"):
             return await self._continue_task(method, params, timeout)
+        if method == "recursive.answer" and "round" not in params:
+            params = await self._name_question(params, timeout)
         if not waits and method not in ("tool.invoke", "tool.drain", "lessons.poll"):
             async with self._line(method, _MAX_SHORT_REQUESTS):
                 return await self._send(method, params, timeout)
@@ -150,8 +152,14 @@ class Caller:
             with self._waits.watch(params):
                 return await self._send(method, params, timeout or _TASK_TIMEOUT)
 
+    async def _name_question(self, answer: Dict[str, Any], timeout: Optional[float]) -> Dict[str, Any]:
+        """An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason."""
+        task = await self._send_in_turn("recursive.get", {"taskId": answer.get("taskId"), "progressOnly": True}, timeout)
+        found = [question for question in task["questions"] if answer.get("stepId") in (None, question["stepId"])]
+        return {**answer, "stepId": found[0]["stepId"], "round": found[0]["round"]} if len(found) == 1 else answer
+
     async def _continue_task(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
-        """An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer."""
+        """The wait is a request of its own, which is safe to repeat even if the first one is not."""
         task_id = (await self._send_in_turn(method, {**params, "wait": False}, timeout))["taskId"]
         try:
             return await self._send_in_turn("recursive.get", {"taskId": task_id, "wait": True}, timeout)
@@ -235,16 +243,17 @@ class Caller:
             except HAPError as refusal:
                 if refusal.number is not None:
                     self._mark_reached()
-                is_stopping = bool(refusal.data.get("stopping"))
-                if not (is_stopping or (may_have_run and refusal.code in _RECOVERY_CODES)):
+                is_unavailable = bool(refusal.data.get("unavailable"))
+                if not (is_unavailable or (may_have_run and refusal.code in _RECOVERY_CODES)):
                     raise
-                error = NoResponse(refusal.advice, was_sent=is_stopping, was_running=True)
+                error = NoResponse(refusal.advice, was_sent=is_unavailable and not refusal.data.get("unstarted"), was_running=True)
             except NoResponse as failure:
                 error = failure
             now, is_busy = time.monotonic(), error.code == "RATE_LIMITED"
             may_have_run |= error.was_sent
             self.expects_peer |= error.was_sent
-            if failing_since is None or was_busy != is_busy or (error.was_sent and now - sent_at >= _MIN_STABLE_CONNECTION):
+            was_stable = error.was_sent and not error.is_unanswered and now - sent_at >= _MIN_STABLE_CONNECTION
+            if failing_since is None or was_busy != is_busy or was_stable:
                 failing_since, backoff, was_busy = now, _INITIAL_BACKOFF, is_busy
             if (may_have_run and not is_retryable) or now - failing_since >= self._prepare_retry(error) or (timeout is not None and now - started > timeout):
                 raise NoResponse(error.advice, was_sent=True) if may_have_run and not error.was_sent else error
@@ -281,8 +290,9 @@ class Caller:
         async def send(address: Address) -> Any:
             return rpc.result(await send_request(address, body, timeout or self._timeout))
 
+        is_retryable = key is not None or method in REPEATABLE or (method == "recursive.answer" and "round" in params)
         try:
-            return self.transfers.receive(method, await self.with_retries(send, key is not None or method in REPEATABLE, timeout))
+            return self.transfers.receive(method, await self.with_retries(send, is_retryable, timeout))
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
         except (CancelledError, KeyboardInterrupt):

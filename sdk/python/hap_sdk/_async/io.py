@@ -14,15 +14,19 @@ from contextvars import ContextVar, copy_context
 from threading import Thread, current_thread
 from typing import Any, Awaitable, Callable, Coroutine, Generator, Iterable, Optional, Tuple, TypeVar
 
+from .._http import Silence, Silent
+
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 Semaphore = asyncio.Semaphore
 
 _READ_BYTES = 1 << 18
 _START_TIMEOUT = 2.0
+_DIAL_TIMEOUT = 15.0
 _log = logging.getLogger("hap_sdk")
 
 S = TypeVar("S", bound="Startable")
+T = TypeVar("T")
 
 # Set while a plain function runs in a thread: the client's event loop and that thread.
 _handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
@@ -126,18 +130,28 @@ def repeat(function: Callable[[], Awaitable[None]], delays: Iterable[float]) -> 
 
 
 class Connection:
-    """A connection with one deadline for all operations. Raises TimeoutError after the deadline."""
+    """A connection with one deadline for all operations. Raises TimeoutError after the deadline, and Silent if a peer behind TLS is silent."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, timeout: float) -> None:
-        self._reader, self._writer = reader, writer
-        self._timed_out = False
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, timeout: float, has_heartbeats: bool) -> None:
+        self._reader, self._writer, self._has_heartbeats = reader, writer, has_heartbeats
+        self._failure: Optional[OSError] = None
+        self.pending_bytes = 0
+        """The number of bytes that the peer must receive or load before it sends more."""
         # Avoid asyncio.wait_for: before Python 3.12, it loses a cancellation that arrives just as the awaited operation completes.
-        self._deadline = asyncio.get_running_loop().call_later(timeout, self._expire)
+        self._deadline = asyncio.get_running_loop().call_later(timeout, self._abort, TimeoutError())
 
     @classmethod
     async def open(cls, connected: Optional[socket.socket], host: str, port: int, tls: Optional[ssl.SSLContext], timeout: float) -> Connection:
         """Use a connected socket, or else connect to the port."""
-        return cls(*await (asyncio.open_connection(sock=connected) if connected else asyncio.open_connection(host, port, ssl=tls)), timeout)
+        if connected:
+            return cls(*await asyncio.open_connection(sock=connected), timeout, has_heartbeats=False)
+        opening = asyncio.ensure_future(asyncio.open_connection(host, port, ssl=tls))
+        try:
+            if not (await asyncio.wait([opening], timeout=_DIAL_TIMEOUT))[0]:
+                raise TimeoutError
+            return cls(*opening.result(), timeout, has_heartbeats=tls is not None)
+        finally:
+            opening.cancel()
 
     def raw_socket(self) -> Any:
         return self._writer.get_extra_info("socket")
@@ -146,32 +160,42 @@ class Connection:
         return self._writer.get_extra_info("peername")
 
     async def write(self, data: bytes) -> None:
+        self.pending_bytes += len(data)
         self._writer.write(data)
-        try:
-            await self._writer.drain()
-        except OSError:
-            self._raise_if_timed_out()
-            raise
+        await self._wait_for_peer(self._writer.drain())
 
     async def read(self) -> bytes:
         """Return the next received bytes, or empty bytes at the end of the stream."""
-        try:
-            data = await self._reader.read(_READ_BYTES)
-        except OSError:
-            self._raise_if_timed_out()
-            raise
-        if not data:
-            self._raise_if_timed_out()
+        data = await self._wait_for_peer(self._reader.read(_READ_BYTES))
+        self.pending_bytes = 0
+        if not data and self._failure:
+            raise self._failure
         return data
 
     def close(self) -> None:
         self._deadline.cancel()
         self._writer.close()
 
-    def _expire(self) -> None:
-        self._timed_out = True
-        self._writer.transport.abort()
+    async def _wait_for_peer(self, operation: Awaitable[T]) -> T:
+        loop, silence = asyncio.get_running_loop(), Silence(self.pending_bytes)
 
-    def _raise_if_timed_out(self) -> None:
-        if self._timed_out:
-            raise TimeoutError
+        def tick() -> None:
+            nonlocal timer
+            try:
+                silence.count_interval()
+                timer = loop.call_later(Silence.INTERVAL, tick)
+            except Silent as error:
+                self._abort(error)
+
+        timer = loop.call_later(Silence.INTERVAL, tick) if self._has_heartbeats else None
+        try:
+            return await operation
+        except OSError as error:
+            raise self._failure or error from None
+        finally:
+            if timer:
+                timer.cancel()
+
+    def _abort(self, failure: OSError) -> None:
+        self._failure = failure
+        self._writer.transport.abort()

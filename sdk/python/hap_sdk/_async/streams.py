@@ -8,7 +8,7 @@ from typing import Any, Dict, Mapping, Optional
 from .. import _rpc as rpc
 from .. import api
 from ..errors import HAPError
-from .._http import NoResponse
+from .._http import Address, NoResponse
 from ..records import read
 from .calls import Caller
 from .exchange import Lines
@@ -42,21 +42,9 @@ class Stream:
         if self._has_ended:
             return None
         try:
-            lines = self._lines
-            if lines is None:
-                is_retryable = self._method in api.REPEATABLE
-                lines = self._lines = await self._caller.with_retries(lambda address: Lines.open(address, self._request), is_retryable, self._retry_for)
-                if self._has_ended:
-                    # The stream was closed while connecting.
-                    await self.close()
-                    return None
-            line = await lines.next()
-            if line is None:
-                raise NoResponse("The peer closed the connection.", was_sent=True)
-            message: Dict[str, Any] = json.loads(line)
-            if "id" in message:
-                rpc.result_of(message)
-            return message
+            if self._lines is not None:
+                return await self._read(self._lines)
+            return await self._caller.with_retries(self._open, self._method in api.REPEATABLE, self._retry_for)
         except (OSError, ValueError) as error:
             await self.close()
             lost = NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True)
@@ -64,6 +52,30 @@ class Stream:
         except (NoResponse, HAPError) as error:
             await self.close()
             raise rpc.failure(error, self._method, self._request_id, None) from error.__cause__
+
+    async def _open(self, address: Address) -> Optional[Dict[str, Any]]:
+        """Connect, and return the first message, which can still report an unavailable peer."""
+        if self._has_ended:
+            return None
+        lines = self._lines = await Lines.open(address, self._request)
+        if self._has_ended:
+            # The stream was closed while connecting.
+            await self.close()
+            return None
+        try:
+            return await self._read(lines)
+        except (NoResponse, HAPError):
+            lines.close()
+            raise
+
+    async def _read(self, lines: Lines) -> Dict[str, Any]:
+        line = await lines.next()
+        if line is None:
+            raise NoResponse("The peer closed the connection.", was_sent=True)
+        message: Dict[str, Any] = json.loads(line)
+        if "id" in message:
+            rpc.result_of(message)
+        return message
 
 
 class TokenStream(Stream):

@@ -33,7 +33,7 @@ def send_request(address: Address, body: bytes, timeout: float) -> bytes:
     except TimeoutError:
         raise HAPError("CONNECTION_LOST", f"The call timed out after {timeout:g} s. It may have been executed.") from None
     except OSError as error:
-        raise _lost(error) from error
+        raise _lost(error, is_answered=bool(received)) from error
     finally:
         connection.close()
     response, content = http.parse_response(bytes(received))
@@ -61,9 +61,9 @@ def send_file(address: Address, name: Optional[str], mime_type: Optional[str], s
     return content
 
 
-def receive_file(address: Address, digest: str, offset: int, write: Callable[[bytes], Any]) -> None:
+def receive_file(address: Address, digest: str, size: int, offset: int, write: Callable[[bytes], Any]) -> None:
     """Pass a file's contents from an offset to a function. Raises NoResponse if they end early."""
-    response = Lines._send(address, http.download(address, digest, offset))
+    response = Lines._send(address, http.download(address, digest, offset), size)
     try:
         # A proxy may ignore the range.
         known, missing = 0 if response._status == 206 else offset, response._length
@@ -90,8 +90,9 @@ class Lines:
         return cls._send(address, http.streamed_call(address, body))
 
     @classmethod
-    def _send(cls, address: Address, request: bytes) -> Lines:
+    def _send(cls, address: Address, request: bytes, response_size: int = 0) -> Lines:
         lines = cls(_connect(address, _YEAR))
+        lines._connection.pending_bytes = response_size
         try:
             lines._write(request)
             head = lines._read_until(b"\r\n\r\n")
@@ -115,7 +116,7 @@ class Lines:
         try:
             self._connection.write(data)
         except OSError as error:
-            raise _lost(error) from error
+            raise _lost(error, is_answered=self._status != 0) from error
 
     def _read(self) -> bytes:
         """Return the next bytes, or empty bytes at the end of the stream."""
@@ -126,7 +127,7 @@ class Lines:
         try:
             return self._connection.read()
         except OSError as error:
-            raise _lost(error) from error
+            raise _lost(error, is_answered=self._status != 0) from error
 
     def _read_until(self, end: Optional[bytes]) -> bytes:
         """Read up to and including ``end``. Returns b"" if the connection closes first. If ``end`` is None, reads until it closes."""
@@ -146,8 +147,8 @@ class Lines:
                 raise HAPError("REFUSED", f"A response line exceeds {_MAX_RESPONSE_BYTES} bytes.")
 
 
-def _lost(error: OSError) -> NoResponse:
-    return NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True)
+def _lost(error: OSError, is_answered: bool) -> NoResponse:
+    return NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True, is_unanswered=isinstance(error, http.Silent) and not is_answered)
 
 
 def _connect(address: Address, timeout: float) -> Connection:
@@ -172,4 +173,4 @@ def _connect(address: Address, timeout: float) -> Connection:
     except ssl.SSLCertVerificationError as error:
         raise HAPError("NO_PEER", f"The certificate of {address} is invalid ({error}). For a private one, set SSL_CERT_FILE.") from error
     except OSError as error:
-        raise NoResponse(f"Cannot connect to the peer at {address} ({error or 'timed out'}). Check that it is running.", was_running=True) from error
+        raise NoResponse(f"Cannot connect to the peer at {address} ({str(error) or 'timed out'}). Check that it is running.", was_running=True) from error

@@ -10,12 +10,16 @@ import time
 from threading import Thread
 from typing import Any, Callable, Iterable, Optional, TypeVar
 
+from .._http import Silence
+
 sleep = time.sleep
 Semaphore = threading.Semaphore
 
 _READ_BYTES = 1 << 18
+_DIAL_TIMEOUT = 15.0
 
 S = TypeVar("S", bound="Startable")
+T = TypeVar("T")
 
 
 def check_handler(function: Callable[..., Any]) -> None:
@@ -96,17 +100,19 @@ def repeat(function: Callable[[], None], delays: Iterable[float]) -> Callable[[]
 
 
 class Connection:
-    """A connection with one deadline for all operations. Raises TimeoutError after the deadline."""
+    """A connection with one deadline for all operations. Raises TimeoutError after the deadline, and Silent if a peer behind TLS is silent."""
 
     def __init__(self, connected: socket.socket, deadline: float) -> None:
         self._socket, self._deadline = connected, deadline
+        self.pending_bytes = 0
+        """The number of bytes that the peer must receive or load before it sends more."""
 
     @classmethod
     def open(cls, connected: Optional[socket.socket], host: str, port: int, tls: Optional[ssl.SSLContext], timeout: float) -> Connection:
         """Use a connected socket, or else connect to the port."""
         deadline = time.monotonic() + timeout
         try:
-            connected = connected or socket.create_connection((host, port), timeout)
+            connected = connected or socket.create_connection((host, port), min(timeout, _DIAL_TIMEOUT))
             return cls(tls.wrap_socket(connected, server_hostname=host) if tls else connected, deadline)
         except socket.timeout:
             # socket.timeout is an alias of TimeoutError only from Python 3.10.
@@ -119,19 +125,16 @@ class Connection:
         return self._socket.getpeername()
 
     def write(self, data: bytes) -> None:
-        try:
-            self._apply_deadline()
-            self._socket.sendall(data)
-        except socket.timeout:
-            raise TimeoutError from None
+        self.pending_bytes += len(data)
+        rest = memoryview(data)
+        while rest:
+            rest = rest[self._wait_for_peer(self._socket.send, rest) :]
 
     def read(self) -> bytes:
         """Return the next received bytes, or empty bytes at the end of the stream."""
-        try:
-            self._apply_deadline()
-            return self._socket.recv(_READ_BYTES)
-        except socket.timeout:
-            raise TimeoutError from None
+        data = self._wait_for_peer(self._socket.recv, _READ_BYTES)
+        self.pending_bytes = 0
+        return data
 
     def close(self) -> None:
         try:
@@ -141,8 +144,16 @@ class Connection:
             pass  # Already closed by the remote side.
         self._socket.close()
 
-    def _apply_deadline(self) -> None:
-        remaining = self._deadline - time.monotonic()
-        if remaining <= 0:
-            raise TimeoutError
-        self._socket.settimeout(remaining)
+    def _wait_for_peer(self, operation: Callable[[Any], T], argument: Any) -> T:
+        silence = Silence(self.pending_bytes)
+        while (remaining := self._deadline - time.monotonic()) > 0:
+            self._socket.settimeout(min(remaining, Silence.INTERVAL))
+            try:
+                return operation(argument)
+            except socket.timeout as error:
+                # The kernel's own timeout has an error number, and has ended the connection.
+                if error.errno is not None:
+                    raise ConnectionError(error.strerror) from error
+            if isinstance(self._socket, ssl.SSLSocket):
+                silence.count_interval()
+        raise TimeoutError

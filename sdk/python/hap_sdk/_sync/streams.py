@@ -9,7 +9,7 @@ from typing import Any, Dict, Mapping, Optional
 from .. import _rpc as rpc
 from .. import api
 from ..errors import HAPError
-from .._http import NoResponse
+from .._http import Address, NoResponse
 from ..records import read
 from .calls import Caller
 from .exchange import Lines
@@ -43,21 +43,9 @@ class Stream:
         if self._has_ended:
             return None
         try:
-            lines = self._lines
-            if lines is None:
-                is_retryable = self._method in api.REPEATABLE
-                lines = self._lines = self._caller.with_retries(lambda address: Lines.open(address, self._request), is_retryable, self._retry_for)
-                if self._has_ended:
-                    # The stream was closed while connecting.
-                    self.close()
-                    return None
-            line = lines.next()
-            if line is None:
-                raise NoResponse("The peer closed the connection.", was_sent=True)
-            message: Dict[str, Any] = json.loads(line)
-            if "id" in message:
-                rpc.result_of(message)
-            return message
+            if self._lines is not None:
+                return self._read(self._lines)
+            return self._caller.with_retries(self._open, self._method in api.REPEATABLE, self._retry_for)
         except (OSError, ValueError) as error:
             self.close()
             lost = NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True)
@@ -65,6 +53,30 @@ class Stream:
         except (NoResponse, HAPError) as error:
             self.close()
             raise rpc.failure(error, self._method, self._request_id, None) from error.__cause__
+
+    def _open(self, address: Address) -> Optional[Dict[str, Any]]:
+        """Connect, and return the first message, which can still report an unavailable peer."""
+        if self._has_ended:
+            return None
+        lines = self._lines = Lines.open(address, self._request)
+        if self._has_ended:
+            # The stream was closed while connecting.
+            self.close()
+            return None
+        try:
+            return self._read(lines)
+        except (NoResponse, HAPError):
+            lines.close()
+            raise
+
+    def _read(self, lines: Lines) -> Dict[str, Any]:
+        line = lines.next()
+        if line is None:
+            raise NoResponse("The peer closed the connection.", was_sent=True)
+        message: Dict[str, Any] = json.loads(line)
+        if "id" in message:
+            rpc.result_of(message)
+        return message
 
 
 class TokenStream(Stream):

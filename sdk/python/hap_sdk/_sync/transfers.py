@@ -175,7 +175,7 @@ class Transfers:
             while isinstance(written := target.write(piece), int) and isinstance(target, io.RawIOBase) and written < len(piece):
                 piece = piece[written:]
 
-        self._transfer(lambda address: receive_file(address, file["$file"], offset, write))
+        self._transfer(lambda address: receive_file(address, file["$file"], file.size, offset, write))
         if offset != file.size:
             raise HAPError("NOT_FOUND", f"The file has {offset} bytes, but its reference states {file.size}. Pass the reference unchanged.")
 

@@ -1,0 +1,38 @@
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Tests, in virtual time, which errors count as an outage of the database.</summary>
+public sealed class DatabaseAvailabilityTests
+{
+    private readonly FakeTimeProvider _time = new();
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Failed_write_is_an_outage_only_if_the_next_heartbeat_fails(bool isDown)
+    {
+        var database = new DatabaseAvailability(_time);
+        var isOutage = database.HasCausedAsync(ErrorCodes.JournalFailed);
+        database.Report(isDown);
+        Assert.Equal(isDown, await isOutage);
+    }
+
+    [Fact]
+    public async Task Outage_explains_failures_until_the_actors_have_restarted()
+    {
+        var database = new DatabaseAvailability(_time);
+        database.Report(isDown: true);
+        database.Report(isDown: false);
+        Assert.True(await database.HasCausedAsync(ErrorCodes.PeerUnreachable));
+        Assert.False(await database.HasCausedAsync(ErrorCodes.BudgetExceeded));
+
+        _time.Advance(DatabaseAvailability.RecoveryPeriod);
+        var isOutage = database.HasCausedAsync(ErrorCodes.JournalFailed);
+        database.Report(isDown: false);
+        Assert.False(await isOutage);
+    }
+}
