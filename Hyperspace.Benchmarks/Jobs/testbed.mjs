@@ -87,19 +87,19 @@ export class Testbed {
     return child
   }
 
-  async startPeer(name, env) {
+  async startPeer(name, env, extra) {
     const { Hyperspace } = await import(this.#options.sdk)
     const data = join(this.#folder, name)
-    const peer = { name, data, env, port: await freePort(), api: new Hyperspace({ data, autostart: false }) }
+    const peer = { name, data, env, ...extra, port: await freePort(), api: new Hyperspace({ data, autostart: false }) }
     await this.startProcess(peer)
     this.peers.push(peer)
     return peer
   }
 
-  /** Starts a peer's process, also after it was killed. */
+  /** Starts a peer's process, also after it was killed. A peer can have further `args`, and a `gid`. */
   async startProcess(peer) {
-    const args = ['start', '--data', peer.data, '--api-port', '0', '--listen', `/ip4/127.0.0.1/tcp/${peer.port}`]
-    peer.child = await this.spawn(peer.name, this.#options.program, args, { env: peer.env })
+    const args = ['start', '--data', peer.data, '--api-port', '0', '--listen', `/ip4/127.0.0.1/tcp/${peer.port}`, ...(peer.args ?? [])]
+    peer.child = await this.spawn(peer.name, this.#options.program, args, { env: peer.env, gid: peer.gid })
     peer.id = (await until(`${peer.name} to start`, () => peer.api.node.info({}, { signal: AbortSignal.timeout(500) }))).peerId
   }
 
@@ -108,16 +108,21 @@ export class Testbed {
     return this.#run(this.#options.program, [...args, '--data', data], { env: { HYPERSPACE_APPROVE: '1' } })
   }
 
-  /** Starts a peer of two processes on a new PostgreSQL server. */
-  async startCluster() {
-    const env = { HYPERSPACE_DATABASE: (await this.startPostgres()).url, HYPERSPACE_CLUSTER: 'jobs' }
-    const leader = await this.startPeer('leader', env)
+  /** Starts a peer of several processes on a new PostgreSQL server. Each argument holds the options of one process. */
+  async startCluster(first = {}, ...others) {
+    const database = await this.startPostgres()
+    const env = { HYPERSPACE_DATABASE: database.url, HYPERSPACE_CLUSTER: 'jobs' }
+    const leader = await this.startPeer('leader', env, first)
     await this.#run(this.#options.program, ['cluster', 'export', 'keys', '--data', leader.data], { env: { ...env, HYPERSPACE_APPROVE: '1' } })
-    await this.#run(this.#options.program, ['cluster', 'import', 'keys', '--data', join(this.#folder, 'follower')], { env })
-    const follower = await this.startPeer('follower', env)
-    await until('the follower to join', async () => (await leader.api.node.processes()).some(({ state }) => state === 'member'))
-    this.peers = this.peers.filter(peer => peer !== leader)
-    return { leader, follower }
+    const startFollower = async (options, index) => {
+      const name = `follower${index || ''}`
+      await this.#run(this.#options.program, ['cluster', 'import', 'keys', '--data', join(this.#folder, name)], { env })
+      return this.startPeer(name, env, options)
+    }
+    const followers = await Promise.all((others.length > 0 ? others : [{}]).map(startFollower))
+    await until('the followers to join', async () => (await leader.api.node.processes()).filter(({ state }) => state === 'member').length === followers.length)
+    this.peers = this.peers.filter(peer => ![leader, ...followers.slice(1)].includes(peer))
+    return { leader, follower: followers[0], followers, database }
   }
 
   /** Starts `service.mjs` for a peer, and returns its process. */
