@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { costScenarios } from './cost.mjs'
 import { fileScenarios } from './files.mjs'
 import { funded } from './funded.mjs'
+import { heavyScenarios } from './heavy.mjs'
 import { noteScenarios } from './notes.mjs'
 import { pathScenarios } from './paths.mjs'
 import { powerScenarios } from './power.mjs'
@@ -279,6 +280,7 @@ export const scenarios = {
     return { ...result, ideal: 200 / 12, note: `ping ${Math.round(latencyMs)} ms` }
   },
 
+  ...heavyScenarios({ createCircle }),
   ...noteScenarios({ createCircle }),
   ...powerScenarios({ connect, createCircle, runTask, setUp }),
   'caller-failover': failOver('caller'),
