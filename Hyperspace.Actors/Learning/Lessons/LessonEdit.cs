@@ -47,6 +47,7 @@ internal sealed record LessonEdit(IReadOnlyList<string> Ids, IReadOnlyList<Audie
             }
         }
 
-        return signed.Count == 0 ? new Publication() : await records.PublishAsync(signed).ConfigureAwait(false);
+        // An edit that signs nothing may repeat one that has not reached the database, so it waits for the store too.
+        return await records.PublishAsync(signed).ConfigureAwait(false);
     }
 }

@@ -64,6 +64,12 @@ internal sealed partial class RecordExchange : IDisposable
         List<SignedEnvelope> added;
         try
         {
+            if (records.Count == 0)
+            {
+                await _store.FlushAsync().ConfigureAwait(false);
+                return new Publication();
+            }
+
             var commit = _store.Write(records);
             if (commit.Rejected is [var rejected, ..])
             {

@@ -93,6 +93,30 @@ public sealed class OutageTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Repeated_lesson_is_not_acknowledged_before_the_database_has_it()
+    {
+        await using var cluster = await StartAsync();
+        var options = cluster.Leader.Process.Services.GetRequiredService<PeerOptions>();
+        using var api = Hyperspace.Host.Api.ApiClient.ForDataDirectory(options.DataDirectory);
+        await api.CallAsync(new LessonsAdd("Convert prices to euros before adding them."));
+        var lesson = new LessonsAdd("Ask for the order number before issuing a refund.");
+        await server.StopAsync();
+        try
+        {
+            await Eventually.TrueAsync(() => options.Database!.Status.Availability.IsDown);
+            Assert.True((await Assert.ThrowsAsync<CommandException>(() => api.CallAsync(lesson))).IsUnavailable);
+            Assert.True((await Assert.ThrowsAsync<CommandException>(() => api.CallAsync(lesson))).IsUnavailable);
+        }
+        finally
+        {
+            await server.StartAsync();
+        }
+
+        await using var client = Connect(cluster);
+        await client.CallAsync(lesson);
+    }
+
+    [ThoroughFact]
     public async Task Snapshot_store_replies_to_every_recovery_during_an_outage()
     {
         await using var cluster = await StartAsync();
