@@ -108,8 +108,8 @@ public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = fal
 /// <param name="StepId">The question's stepId. Required if the task has several open questions.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.</param>
 /// <param name="Round">
-/// The question's round. With it and the stepId, the call is safe to repeat: the same answer succeeds again, and never reaches a later question. The SDKs
-/// look up both if the round is omitted.
+/// The question's round. With it and the stepId, the call is safe to repeat: a step's latest answer succeeds again, and no answer reaches a later
+/// question. The SDKs look up both if the round is omitted.
 /// </param>
 [Method("recursive.answer", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveAnswer(

@@ -114,7 +114,7 @@ internal static class TaskQuestions
             return new TaskEffects.ReplyToSender(null);
         }
 
-        var message = $"Step '{answer.StepId}' has no open question in that round, so the answer was not stored. Call recursive.get for the task's status.";
+        var message = $"Step '{answer.StepId}' has no open question in that round, so this request changed nothing. Call recursive.get for the task's status.";
         return new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, message));
     }
 

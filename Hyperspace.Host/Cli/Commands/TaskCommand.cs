@@ -57,6 +57,7 @@ internal static class TaskCommand
                 .Argument(r => r.TaskId)
                 .Argument(r => r.Input, "ANSWER", parse: Values.JsonOrText)
                 .Option(r => r.StepId, help: "The step that asked (default: the step with the only open question).")
+                .Option(r => r.Round, help: "The question's round, which keeps a repeated answer from reaching a later question (default: the open one).")
                 .Runs(
                     async (cli, r) =>
                         await FollowAsync(cli, Attach(r with { Wait = false }, await UploadAsync(cli, cli.Get(files) ?? [])), waits: !cli.Get(noWait))
@@ -216,7 +217,8 @@ internal static class TaskCommand
         {
             PrintValues([.. WithoutFiles(question.Data), question.Text]);
             var answer = question.Approval ? "yes|no" : "ANSWER";
-            Print.Notices($"To continue, run: hyperspace task answer {ShortIds.ForTask(task.TaskId)} {answer} --step {question.StepId}");
+            var options = $"--step {question.StepId} --round {question.Round}";
+            Print.Notices($"To continue, run: hyperspace task answer {ShortIds.ForTask(task.TaskId)} {answer} {options}");
         }
 
         PrintSummary(parsed, task);

@@ -1527,7 +1527,7 @@ export interface RecursiveAnswerParams {
   stepId?: string | null | undefined
   /** Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored. Default: true. */
   wait?: boolean | null | undefined
-  /** The question's round. With it and the stepId, the call is safe to repeat: the same answer succeeds again, and never reaches a later question. The SDKs look up both if the round is omitted. */
+  /** The question's round. With it and the stepId, the call is safe to repeat: a step's latest answer succeeds again, and no answer reaches a later question. The SDKs look up both if the round is omitted. */
   round?: number | null | undefined
 }
 

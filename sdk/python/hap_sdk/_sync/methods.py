@@ -1648,8 +1648,8 @@ class RecursiveMethods(ServeMixin, Methods):
         step_id: The question's step_id. Required if the task has several open questions.
         wait: Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.
             Default: True.
-        round: The question's round. With it and the step_id, the call is safe to repeat: the same answer succeeds again, and never
-            reaches a later question. The SDKs look up both if the round is omitted.
+        round: The question's round. With it and the step_id, the call is safe to repeat: a step's latest answer succeeds again, and no
+            answer reaches a later question. The SDKs look up both if the round is omitted.
         """
         params = {"taskId": task_id, "input": input, "stepId": step_id, "wait": wait, "round": round}
         return self._caller.call("recursive.answer", params, api.TaskResult)
