@@ -151,7 +151,7 @@ internal static class Backup
         }
         catch (Exception e) when (e is InvalidDataException or JsonException)
         {
-            throw new CommandException($"Invalid backup archive: {e.Message}");
+            throw new CommandException($"Invalid backup archive: {e.Message} Copy the file again, or use another backup.");
         }
     }
 

@@ -36,6 +36,15 @@ internal static class BackupCommands
             // An ordinary peer's backup must work even if its settings are damaged.
             var hasDatabase = File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName));
             var database = hasDatabase ? SettingTypes.PostgresUrl.Parse(Settings.For(cli.Parsed)[PeerSettings.Database]) : null;
+            var namesDatabase = Terminal.GetVariable(PeerSettings.Database.Variable) is { Length: > 0 } || SettingOptions.Read(cli.Parsed).Count > 0;
+            if (namesDatabase && !hasDatabase)
+            {
+                Print.Notices(
+                    $"Warning: the peer in {data} has never used a database, so this backup omits the one that you named. "
+                        + "To back up a cluster, pass the data directory of one of its processes with --data."
+                );
+            }
+
             if (target == Pipe)
             {
                 await using var output = Terminal.OpenStandardOutput();
@@ -59,7 +68,7 @@ internal static class BackupCommands
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new CommandException($"Cannot write the backup: {e.Message}");
+                throw new CommandException($"Cannot write the backup: {e.Message} Name a new file in an existing folder that has free space.");
             }
             finally
             {

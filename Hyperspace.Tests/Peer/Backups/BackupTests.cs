@@ -20,6 +20,15 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
+    public async Task Backup_of_an_ordinary_peer_warns_that_it_omits_a_named_database()
+    {
+        var written = await Cli.RunAsync(null, "backup", Archive, "--data", provider.DataDirectory, "--database", "postgres://127.0.0.1:1/shop");
+
+        Assert.Equal(0, written.ExitCode);
+        Assert.Contains("has never used a database", written.Errors, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
     public async Task Backup_of_a_running_peer_is_owner_only_and_restores_the_same_peer()
     {
         await RegisterAsync("kept");
