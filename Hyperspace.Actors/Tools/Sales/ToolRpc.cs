@@ -56,7 +56,7 @@ internal sealed class ToolRpc(Seller seller)
     {
         if (refusal.Code == ErrorCodes.PaymentPending)
         {
-            throw new RpcException(RpcStatus.Unavailable, refusal.Message);
+            throw new RpcException(RpcStatus.Unavailable, $"The seller could not complete the sale: {refusal.Message}");
         }
 
         return new ToolInvocationFrame { Refused = ToWire(refusal, standing) }.ToByteArray();
