@@ -14,8 +14,8 @@ Requires Linux, root, PostgreSQL, nginx, nft, OpenSSL, Python and .NET. Runs in 
 
 Usage: node outages.mjs --build FOLDER [options] [FAULT...]
 
-  --build FOLDER   Run the peers and the C# client from this packed build or bin folder.
-  --source FOLDER  Take the other SDKs from this checkout (default: this one).
+  --build FOLDER   Run the peers from this packed build or bin folder.
+  --source FOLDER  Take the SDKs from this checkout, after 'dotnet build' (default: this one).
   --nginx FILE     Use this configuration instead of the guide's. It must have the guide's addresses and file names.
   --keep           Keep the data folders and logs.
 
@@ -55,7 +55,10 @@ function buildShops() {
   const folder = join(bed.folder, 'shop')
   mkdirSync(folder)
   copyFileSync(pathOf('shop/Shop.cs'), join(folder, 'Shop.cs'))
-  const references = ['Hyperspace.Client', 'Microsoft.Extensions.AI.Abstractions'].map(name => `<Reference Include="${resolve(values.build, name)}.dll" />`)
+
+  // The assemblies of a packed build load only together with its runtime.
+  const client = join(source, 'Hyperspace.Host/bin/Debug/net10.0')
+  const references = ['Hyperspace.Client', 'Microsoft.Extensions.AI.Abstractions'].map(name => `<Reference Include="${join(client, name)}.dll" />`)
   const settings = '<TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>'
   const project = `<Project Sdk="Microsoft.NET.Sdk.Web"><PropertyGroup>${settings}</PropertyGroup><ItemGroup>${references.join('')}</ItemGroup></Project>`
   writeFileSync(join(folder, 'shop.csproj'), project)
