@@ -93,7 +93,8 @@ internal sealed class PreparedCall : IRetriedRequest
             return response["result"];
         }
 
-        var (message, data) = (error["message"]!.GetValue<string>(), error["data"]);
+        var message = error["message"]!.GetValue<string>();
+        var data = error["data"];
         if (data?["unavailable"] is not null)
         {
             throw new NoResponseException(data["unstarted"] is null ? AttemptFailure.Lost : AttemptFailure.Unreachable, message);
