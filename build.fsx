@@ -58,7 +58,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           dotnet [ "csharpier"; "check"; "." ]
           dotnet [ "format"; "style"; solution; "--no-restore"; "--verify-no-changes" ]
-      "bench", "Run the benchmarks in docs/benchmarks.md that need no data set, simulator or soak run.", [],
+      "bench", "Run the benchmarks in docs/reference/benchmarks.md that need no data set, simulator or soak run.", [],
       fun () ->
            for scenario in [ "loop"; "libp2p"; "payments"; "scale" ] do
                dotnet ([ "run"; "--project"; "Hyperspace.Benchmarks" ] @ release @ [ "--"; scenario ])
@@ -72,7 +72,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           run "npm" [ "--prefix"; dashboard; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
           run "npm" [ "--prefix"; dashboard; "run"; "build" ]
-      "docs", "Generate docs/api.md, sdk/openrpc.json and the SDK types from the code.", [ "build" ],
+      "docs", "Generate docs/reference/api.md, sdk/openrpc.json and the SDK types from the code.", [ "build" ],
       fun () ->
           dotnet [ "run"; "--project"; "Hyperspace.Host"; "--no-build"; "--"; "api-docs"; "." ]
           run "node" [ Path.Combine("sdk", "typescript", "generate.mjs") ]
@@ -90,7 +90,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
               printfn "Building hyperspace. This takes two to three minutes on two cores: each project is listed when it is compiled, and precompiling follows."
               publish runtime folder [ "-p:PublishReadyToRun=true"; "-p:IsLocalInstall=true" ]
               run "sh" [ Path.Combine("packaging", "install.sh"); "--from"; folder ]
-      "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/platforms.md.", [],
+      "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/reference/platforms.md.", [],
       fun () ->
           for emulated in [ "win-x64"; "linux-arm64" ] do
               let folder = Path.Combine("artifacts", "smoke", emulated)

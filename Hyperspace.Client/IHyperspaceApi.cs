@@ -16,7 +16,7 @@ public interface IHyperspaceApi
 /// <summary>The exception that is thrown when a peer rejects a call or is unreachable.</summary>
 /// <remarks>A handler throws it without a code to reject its input. The caller then receives the message, and does not try again.</remarks>
 /// <param name="message">A message that describes the error and how to resolve it.</param>
-/// <param name="code">A stable error code from docs/api.md, or null if the error has no code.</param>
+/// <param name="code">A stable error code from docs/reference/api.md, or null if the error has no code.</param>
 /// <param name="innerException">The exception that caused the failure.</param>
 public sealed class HyperspaceException(string message, string? code = null, Exception? innerException = null) : Exception(message, innerException)
 {
@@ -29,7 +29,7 @@ public sealed class HyperspaceException(string message, string? code = null, Exc
     /// <summary>The request's idempotency key, or null if it has none. Retries with that key run and pay at most once.</summary>
     public string? IdempotencyKey { get; internal set; }
 
-    /// <summary>A stable error code from docs/api.md, such as BUDGET_EXCEEDED, or null if the error has no code.</summary>
+    /// <summary>A stable error code from docs/reference/api.md, such as BUDGET_EXCEEDED, or null if the error has no code.</summary>
     public string? Code { get; } = code;
 
     /// <summary>The member of a handler's input that does not match its type, or null. Unlike a handler's own message, it quotes no data.</summary>

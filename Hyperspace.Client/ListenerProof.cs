@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Hyperspace.Client;
 
-/// <summary>The challenge with which a listener proves that it already knows a token, before a client sends that token. See docs/access.md.</summary>
+/// <summary>The challenge with which a listener proves that it already knows a token, before a client sends that token. See docs/guides/access.md.</summary>
 public static class ListenerProof
 {
     /// <summary>The HTTP path of the challenge.</summary>

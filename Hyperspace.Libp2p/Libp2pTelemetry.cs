@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.Traffic;
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// The metrics and traces of the network layer, listed in docs/telemetry.md. Every metric attribute has a fixed set of values, so peer ids never appear in
-/// metrics.
+/// The metrics and traces of the network layer, listed in docs/reference/telemetry.md. Every metric attribute has a fixed set of values, so peer ids never
+/// appear in metrics.
 /// </summary>
 public static class Libp2pTelemetry
 {

@@ -1,9 +1,9 @@
-# Runs one highly available peer as three processes with failover, and PostgreSQL for its journals (docs/cluster.md).
+# Runs one highly available peer as three processes with failover, and PostgreSQL for its journals (docs/guides/cluster.md).
 #   POSTGRES_PASSWORD=… HOST_IP=… docker compose -f docker/compose.cluster.yml up --build
 #   docker compose -f docker/compose.cluster.yml exec peer-1 hyperspace cluster status
 # Every container serves the peer's API, for example: exec peer-2 hyperspace status
 # HOST_IP is the address at which buyers reach this machine. Followers sell on its ports 7431 to 7433.
-# Akka.NET applications dial its ports 7441 to 7443, with a key from 'hyperspace akka allow' (docs/akka.md).
+# Akka.NET applications dial its ports 7441 to 7443, with a key from 'hyperspace akka allow' (docs/guides/akka.md).
 # Use only letters and digits in the password, because it is embedded in a URL.
 # The explicit project name avoids a clash with compose.yml. For a cluster created before this name was set, pass '-p docker'.
 name: hyperspace-cluster

@@ -1,10 +1,10 @@
-# Runs one peer for agents on other machines, behind Caddy, which obtains the certificate (docs/production.md).
+# Runs one peer for agents on other machines, behind Caddy, which obtains the certificate (docs/guides/production.md).
 #   export PEER_HOST=peer.example COMPOSE_FILE=docker/compose.production.yml
 #   docker compose up --build --detach
 #   docker compose exec peer hyperspace circle create production
 #   docker compose exec peer hyperspace token create shop --scope remote --task-type support
 # The agents then need HYPERSPACE_URL=https://peer.example and HYPERSPACE_TOKEN.
-# For a service that delegates or serves tasks, create the token with '--scope provider --remote' (docs/dotnet.md).
+# For a service that delegates or serves tasks, create the token with '--scope provider --remote' (docs/guides/dotnet.md).
 name: hyperspace-production
 
 services:

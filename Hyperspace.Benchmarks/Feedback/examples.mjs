@@ -1,4 +1,4 @@
-// Records STATE-Bench's conversations as accepted runs, and counts those that a teammate can use. See "Examples at a teammate" in docs/benchmarks.md.
+// Records STATE-Bench's conversations as accepted runs, and counts those that a teammate can use. See "Examples at a teammate" in docs/reference/benchmarks.md.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'

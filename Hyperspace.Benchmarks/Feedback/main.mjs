@@ -1,4 +1,4 @@
-// Trains an agent with a reviewer's feedback, and compares it with a control. See "Trial of feedback" in docs/benchmarks.md.
+// Trains an agent with a reviewer's feedback, and compares it with a control. See "Trial of feedback" in docs/reference/benchmarks.md.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createOpenAICompatible } from '@ai-sdk/openai-compatible'

@@ -68,7 +68,7 @@ function buildShops() {
 }
 
 async function startNginx() {
-  const guide = values.nginx ? readFileSync(values.nginx, 'utf8') : readFileSync(pathOf('../../docs/cluster.md'), 'utf8').match(/```nginx\n(.*?)```/s)[1]
+  const guide = values.nginx ? readFileSync(values.nginx, 'utf8') : readFileSync(pathOf('../../docs/guides/cluster.md'), 'utf8').match(/```nginx\n(.*?)```/s)[1]
   const subject = ['-subj', '/CN=peer', '-addext', 'subjectAltName=IP:127.0.0.1']
   run('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, '-keyout', 'privkey.pem', '-out', 'fullchain.pem'], { cwd: bed.folder, stdio: 'pipe' })
   const site = guide.replaceAll('10.0.0.', '127.0.1.')

@@ -15,6 +15,6 @@ public sealed record PeerResponse<TResult>(object CorrelationId, TResult Result)
 
 /// <summary>The failure of a <see cref="PeerRequest"/>.</summary>
 /// <param name="CorrelationId">The request's correlation ID.</param>
-/// <param name="Code">A stable error code from docs/api.md, or a constant of <see cref="HyperspaceException"/>.</param>
+/// <param name="Code">A stable error code from docs/reference/api.md, or a constant of <see cref="HyperspaceException"/>.</param>
 /// <param name="Message">The cause and its remedy.</param>
 public sealed record PeerFailure(object CorrelationId, string Code, string Message);

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. docs/wallet.md describes the format.
-/// An unknown JSON property causes an error. Error messages never include a URL, because the URL may contain an API key.
+/// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. docs/guides/wallet.md describes the
+/// format. An unknown JSON property causes an error. Error messages never include a URL, because the URL may contain an API key.
 /// </summary>
 internal static class ChainsFile
 {

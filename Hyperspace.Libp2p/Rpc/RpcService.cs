@@ -9,7 +9,7 @@ namespace Hyperspace.Libp2p.Rpc;
 /// Implements <c>/hyperspace/rpc/1.0.0</c>, with one stream per call. The caller writes one request and keeps its side of the stream open until the call ends
 /// or fails. The serving peer writes each response frame as the handler yields it, subject to flow control. That peer then writes a final frame that marks the
 /// end of the call. If the caller resets the stream before that frame, the handler is canceled. Closing only the write side does not cancel the call. See
-/// <c>docs/protocol.md</c>, "rpc".
+/// <c>docs/reference/protocol.md</c>, "rpc".
 /// </summary>
 public sealed class RpcService : IRpc, IAsyncDisposable
 {

@@ -10,7 +10,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p;
 
-/// <summary>Tests that the sample in docs/libp2p.md matches the code in this class and runs.</summary>
+/// <summary>Tests that the sample in docs/reference/libp2p.md matches the code in this class and runs.</summary>
 public class LibrarySampleTests
 {
     [Fact]
@@ -30,7 +30,7 @@ public class LibrarySampleTests
     public void Documented_sample_matches_the_tested_code()
     {
         var code = Between(File.ReadAllText(Here()).ReplaceLineEndings("\n"), "        // sample begins\n", "        // sample ends\n");
-        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(Here())!, "../../docs/libp2p.md")).ReplaceLineEndings("\n");
+        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(Here())!, "../../docs/reference/libp2p.md")).ReplaceLineEndings("\n");
         var shown = Between(page, "```csharp\n", "```\n");
         var expected = string.Join('\n', code.Split('\n').Select(l => l.Length >= 8 ? l[8..] : l)).Trim();
         Assert.Equal(expected, shown.Trim());

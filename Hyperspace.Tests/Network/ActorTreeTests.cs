@@ -195,7 +195,7 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
             folder = folder.Parent!;
         }
 
-        return Path.Combine(folder.FullName, "docs", "architecture.md");
+        return Path.Combine(folder.FullName, "docs", "concepts", "architecture.md");
     }
 
     [GeneratedRegex("(?<=```\n)/user/[^`]*")]

@@ -13,7 +13,7 @@ using Mono.Cecil.Cil;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Enforces the dependency rules of docs/architecture.md between projects, folders and subfolders.</summary>
+/// <summary>Enforces the dependency rules of docs/concepts/architecture.md between projects, folders and subfolders.</summary>
 public partial class ArchitectureTests
 {
     private const int MaxTypeLines = 800;

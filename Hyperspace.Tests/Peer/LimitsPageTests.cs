@@ -14,13 +14,13 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Generates docs/limits.md from the doc comments of the <c>…Limits</c> classes.</summary>
+/// <summary>Generates docs/reference/limits.md from the doc comments of the <c>…Limits</c> classes.</summary>
 public partial class LimitsPageTests
 {
     [Fact]
     public void Limits_page_matches_the_doc_comments()
     {
-        var path = Repository.PathOf("docs/limits.md");
+        var path = Repository.PathOf("docs/reference/limits.md");
         var page = File.ReadAllText(path);
         var introduction = page[..page.IndexOf("\n## ", StringComparison.Ordinal)];
         var expected = introduction + FormatCommonLimits() + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
@@ -29,7 +29,10 @@ public partial class LimitsPageTests
             File.WriteAllText(path, expected);
         }
 
-        Assert.True(expected == File.ReadAllText(path), "docs/limits.md is out of date. Run: dotnet test --filter LimitsPageTests -e HYPERSPACE_UPDATE_DOCS=1");
+        Assert.True(
+            expected == File.ReadAllText(path),
+            "docs/reference/limits.md is out of date. Run: dotnet test --filter LimitsPageTests -e HYPERSPACE_UPDATE_DOCS=1"
+        );
     }
 
     [Fact]
@@ -52,14 +55,18 @@ public partial class LimitsPageTests
             (
                 "A seller's daily credit for all strangers",
                 $"{Amount.MicroUsdc(defaults.StrangerCreditMicro)}",
-                "[Pay your debt](wallet.md#settle-debts), or [fund the wallet](wallet.md). A seller can raise `stranger-credit`."
+                "[Pay your debt](../guides/wallet.md#settle-debts), or [fund the wallet](../guides/wallet.md). A seller can raise `stranger-credit`."
             ),
-            ("A member's debt", $"{Amount.MicroUsdc(defaults.MaxCreditMicro)}", "Run `hyperspace ledger settle`. A seller can [raise it](payments.md#credit)."),
+            (
+                "A member's debt",
+                $"{Amount.MicroUsdc(defaults.MaxCreditMicro)}",
+                "Run `hyperspace ledger settle`. A seller can [raise it](../guides/payments.md#credit)."
+            ),
             ("A seller's daily free calls for all strangers", TextOf(defaults.StrangerCalls), "As a seller, set a price or raise `stranger-calls`."),
             (
                 "The wait for a provider that keeps failing",
                 $"{TextOf(QueueLimits.OutageTimeout.TotalMinutes)} minutes",
-                "Add a provider, or resume the task later. See [Failing providers](waiting.md#failing-providers)."
+                "Add a provider, or resume the task later. See [Failing providers](../guides/waiting.md#failing-providers)."
             ),
             ("A worker's concurrent tasks", "Its `atOnce`", "Further tasks wait. Raise `atOnce`, or start more workers."),
             ("A step's time without progress", $"{TextOf(TaskLimits.StandstillTimeout.TotalMinutes)} minutes", "Report progress, or pass `timeoutMs`."),
@@ -67,7 +74,7 @@ public partial class LimitsPageTests
             ("A task's input", $"{TextOf(TaskLimits.MaxInputBytes)} bytes", "Split the input, or pass a URL."),
             ("A tool's result", $"{TextOf(ToolLimits.MaxResultBytes)} bytes", "Return pages, or a URL."),
             ("The text in a session's trace", $"{TextOf(SessionLimits.MaxTraceTextBytes)} bytes", "Older text is dropped. Save the results that you need."),
-            ("A note", $"{TextOf(MemoryLimits.MaxContentLength)} characters", "Store a document as [passages](memory.md#repeat-an-import)."),
+            ("A note", $"{TextOf(MemoryLimits.MaxContentLength)} characters", "Store a document as [passages](../guides/memory.md#repeat-an-import)."),
         ];
         return "\n## Limits in ordinary use\n\n| Limit | Default | What to do |\n|---|---|---|\n"
             + string.Concat(rows.Select(row => $"| {row.Limit} | {row.Value} | {row.Remedy} |\n"));

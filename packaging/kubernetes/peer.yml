@@ -1,11 +1,11 @@
-# Runs one peer as three pods on three nodes: a leader, and two followers that sell and take over on failure (docs/cluster.md).
+# Runs one peer as three pods on three nodes: a leader, and two followers that sell and take over on failure (docs/guides/cluster.md).
 # First create the secret:
 #   kubectl create secret generic hyperspace --from-literal=database='postgres://hyperspace:PASSWORD@HOST/peer?sslmode=require' --from-file=keys
 #   kubectl create secret tls hyperspace-tls --cert fullchain.pem --key privkey.pem
 # To create the keys file, run 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
-# Agents use HYPERSPACE_URL=https://hyperspace-agents.NAMESPACE.svc, which the certificate must name, and a remote token (docs/production.md):
+# Agents use HYPERSPACE_URL=https://hyperspace-agents.NAMESPACE.svc, which the certificate must name, and a remote token (docs/guides/production.md):
 #   kubectl exec -it hyperspace-0 -- hyperspace token create shop --scope remote --task-type support
-# Akka.NET applications dial hyperspace-agents.NAMESPACE.svc:7440, with a key from 'hyperspace akka allow' (docs/akka.md).
+# Akka.NET applications dial hyperspace-agents.NAMESPACE.svc:7440, with a key from 'hyperspace akka allow' (docs/guides/akka.md).
 apiVersion: v1
 kind: Service
 metadata:

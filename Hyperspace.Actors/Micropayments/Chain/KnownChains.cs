@@ -19,7 +19,7 @@ public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, i
     public bool? IsTestnet { get; init; }
 }
 
-/// <summary>The built-in chains. See docs/wallet.md.</summary>
+/// <summary>The built-in chains. See docs/guides/wallet.md.</summary>
 public static class KnownChains
 {
     /// <summary>The environment variable whose URL replaces all built-in RPC and facilitator URLs. Tests set it so that they reach no public service.</summary>

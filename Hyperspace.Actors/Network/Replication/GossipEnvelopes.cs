@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Network.Replication;
 
-/// <summary>Decides which gossip messages earn a penalty (docs/protocol.md, "Changes"). A record's type and payload never do.</summary>
+/// <summary>Decides which gossip messages earn a penalty (docs/reference/protocol.md, "Changes"). A record's type and payload never do.</summary>
 internal static class GossipEnvelopes
 {
     /// <summary>The size of the largest record on any topic, in bytes.</summary>

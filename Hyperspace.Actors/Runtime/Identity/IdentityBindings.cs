@@ -16,8 +16,8 @@ namespace Hyperspace.Actors.Runtime.Identity;
 public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, ulong IssuedMs);
 
 /// <summary>
-/// Creates and verifies identity bindings (docs/protocol.md, "Identity binding"). A binding links a peer ID to a wallet address, and is signed by both the
-/// peer's key and the wallet's key. The wallet signs EIP-712 typed data, so an external wallet could also produce the signature.
+/// Creates and verifies identity bindings (docs/reference/protocol.md, "Identity binding"). A binding links a peer ID to a wallet address, and is signed by
+/// both the peer's key and the wallet's key. The wallet signs EIP-712 typed data, so an external wallet could also produce the signature.
 /// </summary>
 public static class IdentityBindings
 {

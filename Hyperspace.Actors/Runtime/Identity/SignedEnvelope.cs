@@ -199,7 +199,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     }
 
     /// <summary>
-    /// Returns the bytes that the author signs (docs/protocol.md, "Envelopes"). The result is independent of protobuf field order and unknown fields.
+    /// Returns the bytes that the author signs (docs/reference/protocol.md, "Envelopes"). The result is independent of protobuf field order and unknown fields.
     /// </summary>
     private static byte[] GetSignedBytes(Envelope envelope)
     {

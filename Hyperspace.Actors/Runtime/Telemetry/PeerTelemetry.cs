@@ -9,7 +9,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.Telemetry;
 
-/// <summary>The metrics and traces that a peer's components emit. See docs/telemetry.md for the full list.</summary>
+/// <summary>The metrics and traces that a peer's components emit. See docs/reference/telemetry.md for the full list.</summary>
 public static class PeerTelemetry
 {
     /// <summary>The name of the meter and of the activity source.</summary>

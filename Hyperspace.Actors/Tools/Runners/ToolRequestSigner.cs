@@ -32,7 +32,7 @@ internal sealed record PricedCall(CallKey Key, ToolPrice Price)
 
 /// <summary>
 /// Adds the caller's identity and the price to each request for an HTTP tool. The request is then signed with this peer's key, using HTTP Message Signatures
-/// (RFC 9421). The tool's server can thus verify that a request came from this peer. The format is documented in docs/tools.md.
+/// (RFC 9421). The tool's server can thus verify that a request came from this peer. The format is documented in docs/guides/tools.md.
 /// </summary>
 internal sealed class ToolRequestSigner(PeerIdentity identity, TimeProvider time)
 {

@@ -1,4 +1,4 @@
-// The envelopes, identity binding and RPC framing of docs/protocol.md. Messages are plain objects with camel-case fields and named enum values.
+// The envelopes, identity binding and RPC framing of docs/reference/protocol.md. Messages are plain objects with camel-case fields and named enum values.
 import { fileURLToPath } from 'node:url'
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import { lpStream } from '@libp2p/utils'

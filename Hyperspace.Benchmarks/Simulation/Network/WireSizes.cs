@@ -15,7 +15,7 @@ internal static class WireSizes
     /// <summary>The IP bytes that one side of an idle connection receives per day for keep-alives.</summary>
     public const int KeepAlivePerDay = 60_000;
 
-    /// <summary>The bytes that a laptop receives per day for its relays, AutoNAT and the public rendezvous (docs/networking.md, "Traffic").</summary>
+    /// <summary>The bytes that a laptop receives per day for its relays, AutoNAT and the public rendezvous (docs/guides/networking.md, "Traffic").</summary>
     public const int PublicNetworkPerDay = 7_500_000;
 
     public const int Segment = 1448;

@@ -5,7 +5,7 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Generates the API reference, <c>docs/api.md</c>, from the API's methods and records.</summary>
+/// <summary>Generates the API reference, <c>docs/reference/api.md</c>, from the API's methods and records.</summary>
 internal static class ApiPage
 {
     public static string ToMarkdown(IReadOnlyCollection<ApiMethod> methods)
@@ -17,7 +17,7 @@ internal static class ApiPage
 
             The peer serves JSON-RPC 2.0 at `POST http://127.0.0.1:7420/rpc` (single calls and batches) and on the WebSocket `/ws`.
 
-            - **Authentication.** Send `Authorization: Bearer TOKEN`. See [Local access](access.md) for tokens and their scopes.
+            - **Authentication.** Send `Authorization: Bearer TOKEN`. See [Local access](../guides/access.md) for tokens and their scopes.
             - **Parameters.** Pass parameters by name. An unknown parameter is rejected, and the error suggests the closest match.
             - **Amounts.** An amount is a JSON number or a decimal string with at most 6 decimal places. A number may have floating-point error.
             - **Streaming over HTTP.** Send a POST with `Accept: application/x-ndjson` to read a stream without a WebSocket. The response has one JSON
@@ -37,7 +37,7 @@ internal static class ApiPage
 
             - `GET /readyz` returns 503 until the peer has started, and while PostgreSQL is not writable. `/readyz?started` checks only the start.
             - `GET /healthz` reports the health of each component, like `node.health`. It returns 200, or 503 while a component is down or the peer is starting.
-            - The [A2A](a2a.md) agent cards.
+            - The [A2A](../guides/a2a.md) agent cards.
 
 
             """

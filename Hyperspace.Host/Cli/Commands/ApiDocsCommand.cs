@@ -8,7 +8,7 @@ using Hyperspace.Host.Process;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// The <c>hyperspace api-docs FOLDER</c> command, which generates docs/command-line.md, docs/api.md and sdk/openrpc.json. The SDKs are
+/// The <c>hyperspace api-docs FOLDER</c> command, which generates docs/reference/command-line.md, docs/reference/api.md and sdk/openrpc.json. The SDKs are
 /// generated from sdk/openrpc.json.
 /// </summary>
 internal static class ApiDocsCommand
@@ -30,9 +30,9 @@ internal static class ApiDocsCommand
     /// <summary>Generates the files for a set of API methods, and returns each file's repository-relative path and contents.</summary>
     public static IReadOnlyList<(string File, string Text)> GenerateFiles(IReadOnlyCollection<ApiMethod> methods, CommandRoot root) =>
         [
-            (Path.Combine("docs", "api.md"), ApiPage.ToMarkdown(methods)),
+            (Path.Combine("docs", "reference", "api.md"), ApiPage.ToMarkdown(methods)),
             (Path.Combine("sdk", "openrpc.json"), OpenRpc.ToText(methods)),
-            (Path.Combine("docs", "command-line.md"), CommandLinePage.ToMarkdown(root)),
+            (Path.Combine("docs", "reference", "command-line.md"), CommandLinePage.ToMarkdown(root)),
         ];
 
     /// <summary>Starts a temporary peer, generates the files from its methods, and stops the peer.</summary>

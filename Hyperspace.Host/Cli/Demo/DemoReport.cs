@@ -26,6 +26,6 @@ internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, DemoRound First
             new BarChart().Width(64).WithMaxValue(First.Total).AddItem("round 1", First.Right, Color.Red3).AddItem("round 2", Second.Right, Color.Green3)
         );
         console.MarkupLineInterpolated($"\nThe workers are scripted, and pause {DemoWorker.WorkTime.TotalSeconds} s per package in place of a model call.");
-        console.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To build it yourself, follow docs/tutorial.md.");
+        console.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To build it yourself, follow docs/start/tutorial.md.");
     }
 }

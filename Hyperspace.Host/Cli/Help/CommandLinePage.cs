@@ -3,7 +3,7 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Help;
 
-/// <summary>Generates docs/command-line.md from the command tree.</summary>
+/// <summary>Generates docs/reference/command-line.md from the command tree.</summary>
 internal static class CommandLinePage
 {
     private const string Introduction = """

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>docs/net.md</c> lists the
-/// commands.
+/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>docs/reference/net.md</c>
+/// lists the commands.
 /// </summary>
 internal sealed record NetRequest
 {

@@ -1,6 +1,6 @@
 namespace Hyperspace.Host.Common.Logging;
 
-/// <summary>Maps logger categories to log areas. A log area is the short name of one of the peer's components (docs/telemetry.md).</summary>
+/// <summary>Maps logger categories to log areas. A log area is the short name of one of the peer's components (docs/reference/telemetry.md).</summary>
 internal static class LogAreas
 {
     /// <summary>The default area, which covers startup, shutdown, journals and actors.</summary>

@@ -69,7 +69,7 @@ internal static partial class AgentProtocolEndpoint
             WriteErrorAsync(
                 context,
                 AgentProtocolException.NotFound(
-                    $"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes."
+                    $"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/guides/agent-protocol.md for the supported routes."
                 )
             )
         );

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Tests.Interop.Guides;
 
-/// <summary>Converts the code blocks of a Markdown page to one Bash script. docs/testing.md lists the conventions.</summary>
+/// <summary>Converts the code blocks of a Markdown page to one Bash script. docs/reference/testing.md lists the conventions.</summary>
 internal static partial class GuideScript
 {
     /// <summary>Returns the script of a page. Fails the test if a block is neither run nor marked with a reason.</summary>

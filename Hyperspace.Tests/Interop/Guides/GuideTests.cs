@@ -17,33 +17,33 @@ public sealed class GuideTests : IDisposable
     public Task Readme_runs_as_printed() => RunAsync("README.md");
 
     [ThoroughFact]
-    public Task Tutorial_runs_as_printed() => RunAsync("docs/tutorial.md");
+    public Task Tutorial_runs_as_printed() => RunAsync("docs/start/tutorial.md");
 
     [ThoroughFact]
     public Task Cluster_guide_fails_over_beside_a_running_peer() =>
-        RunScriptAsync("hyperspace start --detach", Read("docs/cluster.md", "Try it on one machine"), "hyperspace status");
+        RunScriptAsync("hyperspace start --detach", Read("docs/guides/cluster.md", "Try it on one machine"), "hyperspace status");
 
     [ThoroughFact]
     public Task Later_guides_keep_earlier_work_or_name_its_remedy() =>
         RunScriptAsync(
             "work_alone",
-            Read("docs/dashboard.md", "Review"),
-            Read("docs/getting-started.md"),
+            Read("docs/guides/dashboard.md", "Review"),
+            Read("docs/start/getting-started.md"),
             "apply_remedies",
-            Read("docs/models.md", "Share or sell a model"),
-            Read("docs/akka.md", "Run the example"),
+            Read("docs/guides/models.md", "Share or sell a model"),
+            Read("docs/guides/akka.md", "Run the example"),
             "check_earlier_work"
         );
 
     [ThoroughFact]
-    public Task Getting_started_runs_as_printed() => RunAsync("docs/getting-started.md");
+    public Task Getting_started_runs_as_printed() => RunAsync("docs/start/getting-started.md");
 
     [ThoroughFact]
-    public Task SDK_guide_runs_as_printed() => RunAsync("docs/sdk.md");
+    public Task SDK_guide_runs_as_printed() => RunAsync("docs/guides/sdk.md");
 
     [ThoroughFact]
     [Nightly]
-    public Task Sessions_guide_runs_as_printed() => RunAsync("docs/sessions.md");
+    public Task Sessions_guide_runs_as_printed() => RunAsync("docs/guides/sessions.md");
 
     [ThoroughFact]
     [Partner("nginx and workerd")]
@@ -52,7 +52,7 @@ public sealed class GuideTests : IDisposable
         Skip.IfNot(File.Exists("/usr/sbin/nginx"), "nginx is not installed. .ci/run installs it.");
         var missing = await NpmFolder.InstallAsync("workerd");
         Skip.If(missing is not null, missing);
-        await RunAsync("docs/production.md");
+        await RunAsync("docs/guides/production.md");
     }
 
     [Theory]

@@ -1,4 +1,4 @@
-# The helpers of a page's script. See "Samples in the guides" in docs/testing.md.
+# The helpers of a page's script. See "Samples in the guides" in docs/reference/testing.md.
 set -euo pipefail
 trap 'echo "Failed: $BASH_COMMAND"' ERR
 stty cols 80 rows 50

@@ -8,7 +8,7 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Tests.Interop.Payments;
 
-/// <summary>Follows docs/wallet.md with real processes: two strangers without gas, one command each, and the x402 facilitator.</summary>
+/// <summary>Follows docs/guides/wallet.md with real processes: two strangers without gas, one command each, and the x402 facilitator.</summary>
 [Nightly]
 public sealed class UsdcJourneyTests : IDisposable
 {

@@ -9,7 +9,8 @@ using Hyperspace.Tests.Identity;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
-/// Tests that viem and this implementation produce identical signatures and verify each other's, and that docs/protocol.md is sufficient to verify an envelope.
+/// Tests that viem and this implementation produce identical signatures and verify each other's, and that docs/reference/protocol.md is sufficient to verify an
+/// envelope.
 /// </summary>
 [Nightly]
 public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>

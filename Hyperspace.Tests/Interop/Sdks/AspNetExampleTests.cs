@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Interop.Sdks;
 
-/// <summary>Builds examples/aspnet as a user does, from NuGet packages, and runs its own test. Also builds the first sample of docs/dotnet.md.</summary>
+/// <summary>Builds examples/aspnet as a user does, from NuGet packages, and runs its own test. Also builds the first sample of docs/guides/dotnet.md.</summary>
 [Nightly]
 public sealed class AspNetExampleTests : IDisposable
 {
@@ -40,7 +40,7 @@ public sealed class AspNetExampleTests : IDisposable
     private async Task<string> WriteGuideProjectAsync()
     {
         var project = _folder.CreateSubdirectory("guide").FullName;
-        var guide = await File.ReadAllTextAsync($"{Repository.Root}/docs/dotnet.md");
+        var guide = await File.ReadAllTextAsync($"{Repository.Root}/docs/guides/dotnet.md");
         await File.WriteAllTextAsync($"{project}/Program.cs", guide.Split("```csharp")[1].Split("```")[0]);
         File.Copy($"{Repository.Root}/examples/aspnet/Directory.Build.props", $"{project}/Directory.Build.props");
         File.Copy(Directory.GetFiles($"{Repository.Root}/examples/aspnet/Service", "*.csproj").Single(), $"{project}/Guide.csproj");

@@ -56,7 +56,7 @@ public class HelpTests
 
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/tutorial.md")]
+    [InlineData("docs/start/tutorial.md")]
     public async Task Help_lists_every_command_of_a_first_page(string page)
     {
         var help = (await Cli.RunAsync(null, ["--help"])).Output;

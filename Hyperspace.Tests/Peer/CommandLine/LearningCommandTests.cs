@@ -99,7 +99,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
             .Where(name => Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
         Assert.Equal(MethodsWithoutCommand, without.Order(StringComparer.Ordinal));
 
-        var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "reference", "command-line.md"));
         var listed = CommandTree
             .GetLeafCommands(CommandTree.CreateRoot())
             .Where(leaf => !leaf.Command.Hidden)

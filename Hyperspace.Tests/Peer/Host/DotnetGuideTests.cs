@@ -4,7 +4,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Runs the caller's samples of docs/dotnet.md.</summary>
+/// <summary>Runs the caller's samples of docs/guides/dotnet.md.</summary>
 public sealed class DotnetGuideTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Theory]
@@ -12,7 +12,7 @@ public sealed class DotnetGuideTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("## Record a run")]
     public void Sample_is_the_code_of_a_test(string heading)
     {
-        var sample = File.ReadAllText(Repository.PathOf("docs/dotnet.md")).Split(heading)[1].Split("```csharp")[1].Split("```")[0];
+        var sample = File.ReadAllText(Repository.PathOf("docs/guides/dotnet.md")).Split(heading)[1].Split("```csharp")[1].Split("```")[0];
         Assert.Contains(RemoveSpace(sample), RemoveSpace(File.ReadAllText(Repository.PathOf("Hyperspace.Tests/Peer/Host/DotnetGuideTests.cs"))));
 
         static string RemoveSpace(string code) => string.Concat(code.Where(c => !char.IsWhiteSpace(c)));

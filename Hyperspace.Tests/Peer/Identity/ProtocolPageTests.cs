@@ -4,10 +4,10 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Tests.Identity;
 
-/// <summary>Keeps the lists in docs/protocol.md complete.</summary>
+/// <summary>Keeps the lists in docs/reference/protocol.md complete.</summary>
 public class ProtocolPageTests
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "protocol.md"));
+    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "protocol.md"));
     private static readonly string[] Schemas = Directory.GetFiles(GoldenKeys.WireFolder, "*.proto");
 
     [Fact]

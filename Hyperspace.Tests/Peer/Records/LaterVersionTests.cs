@@ -12,7 +12,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Records;
 
-/// <summary>Tests the rule in docs/protocol.md, "Changes".</summary>
+/// <summary>Tests the rule in docs/reference/protocol.md, "Changes".</summary>
 public class LaterVersionTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_750_000_000_000);

@@ -89,7 +89,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer) : RealTimeTes
     public async Task Documented_metrics_table_matches_the_instruments()
     {
         var documented = Rows()
-            .Matches(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "telemetry.md")))
+            .Matches(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "reference", "telemetry.md")))
             .ToDictionary(m => m.Groups["name"].Value);
         var lines = _instruments
             .Values.OrderBy(i => i.Name, StringComparer.Ordinal)

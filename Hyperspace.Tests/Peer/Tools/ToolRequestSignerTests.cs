@@ -54,7 +54,7 @@ public partial class ToolRequestSignerTests
         Assert.Equal(Parameters, sent.Body);
     }
 
-    /// <summary>Runs the sample from docs/tools.md in Node.js against a request that a peer sent.</summary>
+    /// <summary>Runs the sample from docs/guides/tools.md in Node.js against a request that a peer sent.</summary>
     [ThoroughFact]
     public async Task Documented_verifier_accepts_signed_requests_and_rejects_tampered_ones()
     {
@@ -84,7 +84,7 @@ public partial class ToolRequestSignerTests
 
     private static async Task<string> CheckAsync(Sent sent)
     {
-        var page = await File.ReadAllTextAsync(Repository.PathOf("docs/tools.md"));
+        var page = await File.ReadAllTextAsync(Repository.PathOf("docs/guides/tools.md"));
         var script =
             $"{Sample().Match(page).Groups[1].Value}\nconst sent = "
             + $"{JsonSerializer.Serialize(sent, JsonSerializerOptions.Web)}\nconsole.log(isFromPeer(sent, sent.body))";

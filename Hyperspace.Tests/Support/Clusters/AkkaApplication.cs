@@ -50,7 +50,7 @@ internal sealed class AkkaApplication(IHost host) : IAsyncDisposable
     {
         protected override void OnReceive(object message) => handle((T)message, Sender);
 
-        // As docs/akka.md recommends.
+        // As docs/guides/akka.md recommends.
         protected override void PreRestart(Exception reason, object message) => Sender.Tell(new Status.Failure(reason));
     }
 }

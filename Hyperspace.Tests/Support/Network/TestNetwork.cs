@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Network;
 
 /// <summary>
 /// Runs production peers in this process, connected in memory. A test can delay or cut each <see cref="Link"/>, and restart a peer, skew its clock or make its
-/// writes fail. A seed repeats the faults, but not the order of threads. See docs/testing.md.
+/// writes fail. A seed repeats the faults, but not the order of threads. See docs/reference/testing.md.
 /// </summary>
 internal sealed class TestNetwork : IAsyncDisposable
 {

@@ -10,7 +10,7 @@ from .records import read
 class HAPError(Exception):
     """Raised when a call is rejected or gets no response.
 
-    The peer's error codes are listed in docs/api.md. The client adds these codes:
+    The peer's error codes are listed in docs/reference/api.md. The client adds these codes:
 
     - NO_PEER: no peer is running.
     - CONNECTION_LOST: the outcome of the call is unknown.

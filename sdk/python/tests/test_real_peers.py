@@ -154,7 +154,7 @@ class RealPeers(TwoPeers):
                 exec(text.split("```")[0], {})
 
     def test_documentation_worker_serves_tasks_until_cancelled(self) -> None:
-        page = Path(__file__).resolve().parents[3] / "docs" / "sdk.md"
+        page = Path(__file__).resolve().parents[3] / "docs" / "guides" / "sdk.md"
         sample = next(text for text in page.read_text("utf-8").split("```python\n") if "recursive.serve" in text.split("```")[0]).split("```")[0]
         code: CodeType = compile(sample.replace("asyncio.run(main())", "await main()"), "sample", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
 

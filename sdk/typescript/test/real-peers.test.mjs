@@ -210,7 +210,7 @@ test('a large result is delivered, and a result beyond the limit fails the task'
 })
 
 test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
-  const page = readFileSync(new URL('../../../docs/sdk.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../docs/guides/sdk.md', import.meta.url), 'utf8')
   const sample = page.split('```js\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
   const file = join(folder, 'sample.mjs')
   writeFileSync(file, sample.replace('@hyperspace/sdk', new URL('../dist/esm/index.js', import.meta.url).href))

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Network.Circles.Membership;
 
-/// <summary>Decides which concurrent entries of a membership log are void (docs/protocol-optional.md, "Membership log").</summary>
+/// <summary>Decides which concurrent entries of a membership log are void (docs/reference/protocol-optional.md, "Membership log").</summary>
 /// <remarks>
 /// A void entry stays in the log but has no effect. An entry's <em>grants</em> are the entries that gave its author authority, and its <em>challenges</em>
 /// are the concurrent entries that take this authority away. An entry is valid if one grant is valid and all challenges are void. A <em>seat</em> is a

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>
 /// A circle's membership log: a hash graph of signed entries. The <see cref="Roster"/> depends only on the set of entries, not on their order of arrival or on
-/// their dates (docs/protocol-optional.md, "Circles"). This type is immutable and does no I/O.
+/// their dates (docs/reference/protocol-optional.md, "Circles"). This type is immutable and does no I/O.
 /// </summary>
 internal sealed class MembershipLog
 {

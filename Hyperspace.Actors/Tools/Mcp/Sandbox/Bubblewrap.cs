@@ -83,7 +83,7 @@ internal static class Bubblewrap
             return process.ExitCode == 0
                 ? null
                 : $"bubblewrap cannot create a sandbox ({process.StandardError.ReadToEnd().Trim()}). "
-                    + "Allow user namespaces (docs/install.md), then restart the peer.";
+                    + "Allow user namespaces (docs/start/install.md), then restart the peer.";
         }
         catch (Win32Exception e)
         {

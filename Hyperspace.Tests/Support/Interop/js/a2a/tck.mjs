@@ -1,6 +1,6 @@
-// Prepares a running peer for the official a2a-tck (see docs/a2a.md). Announces an agent that follows the kit's scenarios, and serves a proxy to that agent's
-// URL on the peer. The proxy adds the token. The kit selects a scenario by messageId, which a peer does not forward, so the proxy copies the id to a data part.
-// Usage: node tck.mjs PEER-URL TOKEN
+// Prepares a running peer for the official a2a-tck (see docs/guides/a2a.md). Announces an agent that follows the kit's scenarios, and serves a proxy to that
+// agent's URL on the peer. The proxy adds the token. The kit selects a scenario by messageId, which a peer does not forward, so the proxy copies the id to a
+// data part. Usage: node tck.mjs PEER-URL TOKEN
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import { buffer } from 'node:stream/consumers'

@@ -6,7 +6,7 @@ import { privateKeyToAccount } from 'viem/accounts'
 const bytes = (hex) => Buffer.from(hex.slice(2), 'hex')
 const ed25519 = (raw) => createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: raw.toString('base64url') }, format: 'jwk' })
 
-// docs/protocol.md, "Signed bytes".
+// docs/reference/protocol.md, "Signed bytes".
 const varint = (n) => (n < 0x80 ? [n] : [(n & 0x7f) | 0x80, ...varint(n >> 7)])
 const sized = (data) => Buffer.concat([Buffer.from(varint(data.length)), data])
 const number = (n) => { const b = Buffer.alloc(8); b.writeBigUInt64BE(BigInt(n)); return b }
