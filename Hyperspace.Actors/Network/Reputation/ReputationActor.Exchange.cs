@@ -85,7 +85,8 @@ internal sealed partial class ReputationActor
 
     private void OnGet(ReputationCommands.Get get)
     {
-        var stored = _storedRatings!.WaitAsync();
+        // After a start, both views are still loading. The peer's start sends this request, so the first trust table includes them too.
+        var stored = Task.WhenAll(_storedRatings!.WaitAsync(), _outcomes.WaitAsync());
         var fetched = ReadAsync(Self, PeerId.TryParse(get.PeerId, out _) ? [get.PeerId] : [], isRequested: true);
         Task.WhenAll(stored, fetched).PipeTo(Self, Sender, () => new Explain(get.PeerId));
     }
