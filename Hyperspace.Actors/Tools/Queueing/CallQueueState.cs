@@ -500,15 +500,12 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
 
     private bool AreAllRetried(IEnumerable<QueuedWork> waiting) => waiting.All(work => _failedItems.GetRetriedAt(work) is not null);
 
-    // Probes are too rare to reach each of many retried items, so those count from the pause.
+    // Work counts from its own first failure. Probes are too rare to reach each of many retried items, so those count from the pause at the latest.
     private TimeSpan? GetFailingSince(QueuedWork work, TimeSpan pausedAt)
     {
-        if (_failedItems.GetRetriedAt(work) is { } retriedAt)
-        {
-            return Max(retriedAt, pausedAt);
-        }
-
-        return _failedAt.TryGetValue(work, out var failedAt) ? failedAt : null;
+        TimeSpan? failedAt = _failedAt.TryGetValue(work, out var at) ? at : null;
+        TimeSpan? heldSince = _failedItems.GetRetriedAt(work) is { } retriedAt ? Max(retriedAt, pausedAt) : null;
+        return failedAt < heldSince ? failedAt : heldSince ?? failedAt;
     }
 
     private void RefuseUnrecovered(WaitingLine line, QueuedWork work, TimeSpan timeout)

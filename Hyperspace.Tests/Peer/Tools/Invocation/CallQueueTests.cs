@@ -63,6 +63,38 @@ public class CallQueueTests
     }
 
     [Fact]
+    public void Retried_task_does_not_wait_again_when_its_worker_is_paused_late()
+    {
+        var queue = new CallQueueState("self");
+        Fail(new("line", "earlier", [Second]) { Item = "item", IsLastAttempt = true }, default);
+        Fail(new("line", "task", [First]) { Item = "item", IsWholeTask = true }, default);
+
+        var now = QueueLimits.BadItemTimeout;
+        while (!queue.GetHealth(First.Target, now).IsFailing)
+        {
+            Fail(Repeat(), now);
+        }
+
+        queue.Enter(Repeat(), now);
+        Assert.IsType<QueueEffect.Refuse>(Assert.Single(queue.Advance(now)));
+
+        QueuedWork Repeat() =>
+            new("line", "task", [First])
+            {
+                Item = "item",
+                IsWholeTask = true,
+                IsRepeat = true,
+                FailedAgo = QueueLimits.BadItemTimeout,
+            };
+
+        void Fail(QueuedWork work, TimeSpan at)
+        {
+            queue.Enter(work, at);
+            queue.Leave(Assert.IsType<QueueEffect.Start>(Assert.Single(queue.Advance(at))).Work, TurnOutcome.Failed, at, "429");
+        }
+    }
+
+    [Fact]
     public void Jobs_take_turns_and_each_keeps_the_order_in_which_its_work_was_submitted()
     {
         var line = new WaitingLine(CreateWork(First), default);
