@@ -15,7 +15,7 @@ using Hyperspace.Tests.Recursive;
 namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>
-/// Sends each kind of content from each entry to each kind of worker, by task type and by name. docs/guides/tasks.md lists the omitted cells.
+/// Sends each kind of content from each entry to each kind of worker, by task type and by name. docs/reference/tasks.md lists the omitted cells.
 /// </summary>
 [ThoroughClass]
 public sealed class RouteTableTests : RealTimeTest

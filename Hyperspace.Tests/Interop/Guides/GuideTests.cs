@@ -28,7 +28,7 @@ public sealed class GuideTests : IDisposable
         RunScriptAsync(
             "work_alone",
             Read("docs/guides/dashboard.md", "Review"),
-            Read("docs/start/getting-started.md"),
+            Read("docs/start/team.md"),
             "apply_remedies",
             Read("docs/guides/models.md", "Share or sell a model"),
             Read("docs/guides/akka.md", "Run the example"),
@@ -39,7 +39,10 @@ public sealed class GuideTests : IDisposable
     public Task Getting_started_runs_as_printed() => RunAsync("docs/start/getting-started.md");
 
     [ThoroughFact]
-    public Task SDK_guide_runs_as_printed() => RunAsync("docs/guides/sdk.md");
+    public Task Team_setup_runs_as_printed() => RunAsync("docs/start/team.md");
+
+    [ThoroughFact]
+    public Task SDK_guides_run_as_printed() => RunScriptAsync(Read("docs/guides/sdk.md"), Read("docs/guides/python.md"));
 
     [ThoroughFact]
     [Nightly]

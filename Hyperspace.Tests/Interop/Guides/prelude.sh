@@ -100,7 +100,7 @@ call_remotely() {
 
 next_review() { call_remotely "$(grep -aoP -m 1 '/review#\K[\w-]+' "$WORK/terminal")" review.next '{}'; }
 
-# Checks that setup shared nothing, and runs the commands that it named. 'rpc' is from Getting started.
+# Checks that setup shared nothing, and runs the commands that it named. 'rpc' is from "Set up a team".
 apply_remedies() {
   lists 0 euros hyperspace lessons list
   lists 0 qwen3 hyperspace models list

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Tests.Recursive;
 
-/// <summary>Tests the rules of "Worker selection" in docs/guides/tasks.md. A market lists each worker's price and traits.</summary>
+/// <summary>Tests the rules of "Worker selection" in docs/concepts/workers.md. A market lists each worker's price and traits.</summary>
 public class WorkerSelectionTests
 {
     private static readonly Dictionary<string, Func<WorkerRecord, WorkerRecord>> Traits = new()
