@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { ModelTrade } from '../lib/model.mjs';
-import { assertRelayed, distantHomes } from '../lib/scenarios.mjs';
+import { assertRelayed, distantHomes, formCircle } from '../lib/scenarios.mjs';
 import { until } from '../lib/system.mjs';
 
-export const summary = 'Claude Code completes 20 turns that grow to 500 kB, through kubo relays at 120 ms and 2% loss.';
+export const summary = "Claude Code completes 20 turns that grow to 500 kB with a member's model, through kubo relays at 120 ms and 2% loss.";
 export const programs = ['ipfs', 'python3', 'claude'];
 
 const turns = 20;
@@ -12,6 +12,8 @@ export default async function (lab) {
   await lab.ipfs();
   await lab.repeat(async () => {
     const [alice, bob] = await distantHomes(lab);
+    // The requests add up to 5.5 MB, which exceeds a stranger's daily share of public relays.
+    await formCircle(alice, bob);
     const model = await ModelTrade.open(alice, bob);
     model.script = ({ messages }) => {
       const turn = 1 + messages.filter((message) => message.role === 'tool').length;
