@@ -23,7 +23,9 @@ public sealed class LessonSelector
     private readonly RecallSearch _search;
     private readonly IPeerDirectory _directory;
     private readonly LessonIndex _index;
-    private readonly ConcurrentDictionary<string, RankedLessons> _offers = new();
+
+    // An offer is a run's task type together with its tools and their signatures.
+    private readonly ConcurrentDictionary<string, RankedLessons> _rankingsByOffer = new();
 
     /// <summary>Creates a selector that stays up to date with the catalog.</summary>
     internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
@@ -42,21 +44,8 @@ public sealed class LessonSelector
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         var rule = GetRule(occasion);
-        var lessons = occasion switch
-        {
-            Occasion.Opening opening => await FindOpeningAsync(opening.Task, reader, rule).ConfigureAwait(false),
-            Occasion.Prompt prompt => await FindAsync(prompt.Text, new() { Mode = RecallMode.Prompt }, reader, rule).ConfigureAwait(false),
-            Occasion.Failure failure => await FindAsync(failure.Output, new() { Mode = RecallMode.Failure, Command = failure.Command }, reader, rule)
-                .ConfigureAwait(false),
-            Occasion.Recall recall => await FindAsync(recall.Query, new(), reader, rule).ConfigureAwait(false),
-            Occasion.Denial denial => FindTriggered(denial.Action, reader, rule),
-            Occasion.Triggered triggered => FindTriggered(triggered.Action, reader, rule),
-            Occasion.NetworkTool tool => FindForNetworkTool(tool, reader, rule),
-            Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
-            Occasion.Feed feed => FindNew(feed, reader, rule),
-            _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
-        };
-        var unseen = SelectedLesson.From(lessons.Where(entry => !reader.Has(entry.Lesson)));
+        var admitted = await FindAdmittedAsync(occasion, reader, rule).ConfigureAwait(false);
+        var unseen = SelectedLesson.From(admitted.Where(entry => !reader.Has(entry.Lesson)));
         return new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
     }
 
@@ -76,7 +65,9 @@ public sealed class LessonSelector
             RecallMode.Failure => new Occasion.Failure(text, options.Command),
             _ => new Occasion.Recall(text, options.TaskType),
         };
-        return await _search.SearchAsync(text, Restrict(options, new(options.Scope), GetRule(occasion, options.TaskType)), findNotes).ConfigureAwait(false);
+        var reader = new LessonReader(options.Scope);
+        var rule = GetRule(occasion, options.TaskType);
+        return await _search.SearchAsync(text, Restrict(options, reader, rule), findNotes).ConfigureAwait(false);
     }
 
     /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
@@ -87,36 +78,53 @@ public sealed class LessonSelector
     }
 
     /// <summary>Returns whether lessons fit a budget, without reading those beyond it.</summary>
-    internal static bool AllFit(IEnumerable<SelectedLesson> lessons, int tokens) => lessons.All(lesson => (tokens -= lesson.TokensWithHeader) >= 0);
+    internal static bool AllFit(IEnumerable<SelectedLesson> lessons, int tokens)
+    {
+        foreach (var lesson in lessons)
+        {
+            tokens -= lesson.TokensWithHeader;
+            if (tokens < 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     /// <summary>Returns all lessons that a run may receive, best first. They are evaluated on demand.</summary>
     internal async Task<EligibleLessons> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         var rule = GetRule(run);
-        var offer = Rank(run);
-        return new(
-            SelectedLesson.From(Admit(offer.RankConventions(run), reader, rule)),
-            SelectedLesson.From(Admit(offer.Advice, reader, rule)),
-            SelectedLesson.From(Admit(offer.FindRelated(run), reader, rule)),
-            message => SelectedLesson.From(Admit(offer.Match(message), reader, rule))
+        var ranked = GetRanking(run);
+        return new EligibleLessons(
+            Conventions: ToSelected(ranked.RankConventions(run)),
+            Advice: ToSelected(ranked.Advice),
+            Related: ToSelected(ranked.FindRelated(run)),
+            Match: message => ToSelected(ranked.Match(message))
         );
+
+        IEnumerable<SelectedLesson> ToSelected(IEnumerable<LessonEntry> candidates) => SelectedLesson.From(Admit(candidates, reader, rule));
     }
 
     /// <summary>Returns the lessons from which any run with some tools chooses, for another process.</summary>
     internal (IEnumerable<LessonEntry> Conventions, IEnumerable<LessonEntry> Advice) GetSnapshot(LessonReader reader, Occasion.Run run)
     {
-        var offer = Rank(run);
-        return (Admit(offer.Conventions, reader, GetRule(run)), Admit(offer.Advice, reader, GetRule(run)));
+        var ranked = GetRanking(run);
+        return (Admit(ranked.Conventions, reader, GetRule(run)), Admit(ranked.Advice, reader, GetRule(run)));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
     internal IEnumerable<LessonInfo> GetUntrusted(string taskType, ProjectScope scope) =>
         from entry in BestFirst(GetAll(taskType))
         let lesson = entry.Lesson.In(scope)
-        where lesson is { IsDelivered: true, Audience.IsPublic: true } && entry.In(scope, _directory, _catalog) is null
+        where lesson is { IsDelivered: true, Audience.IsPublic: true }
+        let isTrustedInScope = entry.In(scope, _directory, _catalog) is not null
+        where !isTrustedInScope
         select lesson;
 
+    /// <summary>Limits a search to the reader's scope, and to the lessons that the rule admits.</summary>
     private static RecallOptions Restrict(RecallOptions options, LessonReader reader, DeliveryRule rule) =>
         options with
         {
@@ -125,6 +133,7 @@ public sealed class LessonSelector
             Admits = lesson => rule.Admits(lesson, reader),
         };
 
+    /// <summary>Orders lessons: undisputed before disputed, written before generated, then by their ratings and confirmations, and newest first.</summary>
     private static IEnumerable<LessonEntry> BestFirst(IEnumerable<LessonEntry> lessons) =>
         lessons
             .OrderBy(entry => entry.Lesson.Stage.Has(StageReasons.Disputed))
@@ -143,29 +152,66 @@ public sealed class LessonSelector
 
     private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();
 
+    /// <summary>Returns the lessons that the rule admits, in their order, each as the reader's scope sees it. They are evaluated on demand.</summary>
     private IEnumerable<LessonEntry> Admit(IEnumerable<LessonEntry> stored, LessonReader reader, DeliveryRule rule) =>
         stored.Select(entry => entry.In(reader.Scope, _directory, _catalog)).OfType<LessonEntry>().Where(entry => rule.Admits(entry.Lesson, reader));
 
-    private async Task<IEnumerable<LessonEntry>> FindAsync(string text, RecallOptions options, LessonReader reader, DeliveryRule rule)
+    /// <summary>Returns the lessons that suit an occasion and that the reader may receive, in the order of delivery.</summary>
+    private async Task<IEnumerable<LessonEntry>> FindAdmittedAsync(Occasion occasion, LessonReader reader, DeliveryRule rule)
+    {
+        switch (occasion)
+        {
+            case Occasion.Opening opening:
+                return await FindOpeningAsync(opening.Task, reader, rule).ConfigureAwait(false);
+            case Occasion.Prompt prompt:
+                return await SearchAsync(prompt.Text, new RecallOptions { Mode = RecallMode.Prompt }, reader, rule).ConfigureAwait(false);
+            case Occasion.Failure failure:
+                var options = new RecallOptions { Mode = RecallMode.Failure, Command = failure.Command };
+                return await SearchAsync(failure.Output, options, reader, rule).ConfigureAwait(false);
+            case Occasion.Recall recall:
+                return await SearchAsync(recall.Query, new RecallOptions(), reader, rule).ConfigureAwait(false);
+            case Occasion.Denial denial:
+                return FindTriggered(denial.Action, reader, rule);
+            case Occasion.Triggered triggered:
+                return FindTriggered(triggered.Action, reader, rule);
+            case Occasion.NetworkTool tool:
+                return FindForNetworkTool(tool, reader, rule);
+            case Occasion.Reflection reflection:
+                return FindForReflection(reflection, reader, rule);
+            case Occasion.Feed feed:
+                return FindNew(feed, reader, rule);
+            default:
+                throw new ArgumentOutOfRangeException(nameof(occasion));
+        }
+    }
+
+    private async Task<IEnumerable<LessonEntry>> SearchAsync(string text, RecallOptions options, LessonReader reader, DeliveryRule rule)
     {
         // A search also finds a lesson through the run in which it was learned.
         await _catalog.WaitUntilCurrentAsync().ConfigureAwait(false);
-        var hits = await _search.SearchAsync(text, Restrict(options with { IncludesRuns = false }, reader, rule)).ConfigureAwait(false);
-        return from hit in hits
-            let entry = (LessonEntry)hit.Entry!
-            select entry with
-            {
-                Lesson = entry.Lesson with { Evidence = entry.Lesson.Evidence with { Confirmations = hit.Confirmations } },
-            };
+        var restricted = Restrict(options with { IncludesRuns = false }, reader, rule);
+        var hits = await _search.SearchAsync(text, restricted).ConfigureAwait(false);
+        return hits.Select(WithConfirmations);
+
+        static LessonEntry WithConfirmations(RecallHit hit)
+        {
+            var entry = (LessonEntry)hit.Entry!;
+            var evidence = entry.Lesson.Evidence with { Confirmations = hit.Confirmations };
+            return entry with { Lesson = entry.Lesson with { Evidence = evidence } };
+        }
     }
 
-    // The index also has the triggers that other circles gave the same text.
-    private IEnumerable<LessonEntry> FindTriggered(AgentAction action, LessonReader reader, DeliveryRule rule) =>
-        Admit(BestFirst(_index.FindTriggered(action)), reader, rule).Where(entry => entry.Lesson.Before.Any(trigger => trigger.Matches(action)));
+    private IEnumerable<LessonEntry> FindTriggered(AgentAction action, LessonReader reader, DeliveryRule rule)
+    {
+        var admitted = Admit(BestFirst(_index.FindTriggered(action)), reader, rule);
+
+        // The triggers are matched again, because the index also has those that other circles gave the same text.
+        return admitted.Where(entry => entry.Lesson.Before.Any(trigger => trigger.Matches(action)));
+    }
 
     private IEnumerable<LessonEntry> FindNew(Occasion.Feed feed, LessonReader reader, DeliveryRule rule)
     {
-        // A text that several audiences share has its own creation time in each scope.
+        // A text that several audiences share has its own creation time in each scope, so its time is checked only after it is admitted.
         var candidates = GetAll(feed.TaskType).Where(entry => entry.CreatedAt >= feed.Since || entry.Lesson.Origins.Count > 0);
         return Admit(candidates, reader, rule)
             .Where(entry => entry.CreatedAt >= feed.Since && !feed.KnownIds.Contains(entry.Id))
@@ -176,7 +222,9 @@ public sealed class LessonSelector
     {
         var lessons =
             reflection.Tools.Count > 0 ? reflection.Tools.SelectMany(tool => FindAbout(tool, reflection.Signatures)) : FindGeneral(reflection.TaskType);
-        return Admit(BestFirst(lessons.Where(entry => entry.TaskType == reflection.TaskType)).OrderBy(entry => entry.Lesson.Stage.Kind), reader, rule);
+        var ofTaskType = lessons.Where(entry => entry.TaskType == reflection.TaskType);
+        var byStageThenBest = BestFirst(ofTaskType).OrderBy(entry => entry.Lesson.Stage.Kind);
+        return Admit(byStageThenBest, reader, rule);
     }
 
     private IEnumerable<LessonEntry> FindForNetworkTool(Occasion.NetworkTool tool, LessonReader reader, DeliveryRule rule)
@@ -188,44 +236,59 @@ public sealed class LessonSelector
     }
 
     /// <summary>Returns an offer's candidates of all scopes. An agent repeats its offer, so the result is cached until a lesson changes.</summary>
-    private RankedLessons Rank(Occasion.Run offer)
+    private RankedLessons GetRanking(Occasion.Run offer)
     {
         var key = RankedLessons.GetKey(offer);
-        if (_offers.TryGetValue(key, out var known) && !known.NextChange.IsCompleted)
+        if (_rankingsByOffer.TryGetValue(key, out var cached) && !cached.NextChange.IsCompleted)
         {
-            return known;
+            return cached;
         }
 
-        if (_offers.Count >= MaxCachedOffers)
+        if (_rankingsByOffer.Count >= MaxCachedOffers)
         {
-            _offers.Clear();
+            _rankingsByOffer.Clear();
         }
 
+        // This is read before the lessons, so that a change during the ranking invalidates the result.
         var nextChange = NextChange;
-        var own = GetAll(offer.TaskType).ToLookup(entry => PlaybookSections.IsFromFeedback(entry.Lesson));
-        var playbook = _catalog.GetPlaybook(offer.TaskType);
-        var conventions = own[true]
+        var isFromFeedback = GetAll(offer.TaskType).ToLookup(entry => PlaybookSections.IsFromFeedback(entry.Lesson));
+        var conventions = RankConventions(offer.TaskType, fromFeedback: isFromFeedback[true]);
+        var advice = RankAdvice(offer, notFromFeedback: isFromFeedback[false]);
+        var ranked = new RankedLessons(conventions, advice, _search) { NextChange = nextChange };
+        _rankingsByOffer[key] = ranked;
+        return ranked;
+    }
+
+    /// <summary>Returns the lessons from feedback that the playbook may activate, best supported first, and then oldest first.</summary>
+    private List<LessonEntry> RankConventions(string taskType, IEnumerable<LessonEntry> fromFeedback)
+    {
+        var playbook = _catalog.GetPlaybook(taskType);
+        return fromFeedback
             .Where(entry => playbook.MayActivate(entry.Id))
             .OrderByDescending(entry => playbook.CountSupport(entry.Id))
             .ThenBy(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .ToList();
-
-        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
-        var general = offer.TaskType == TaskTypes.Default ? [] : FindGeneral(offer.TaskType);
-        var lists = offer.Tools?.Select(tool => FindAbout(tool, offer.Signatures)).Append(general) ?? [own[false]];
-
-        // The tools take turns, so that one tool's lessons cannot fill the budget.
-        var advice = Rankings.Interleave(lists.Select(BestFirst)).DistinctBy(entry => entry.Id).ToList();
-        return _offers[key] = new RankedLessons(conventions, advice, _search) { NextChange = nextChange };
     }
 
-    private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures) =>
-        _index
-            .FindAbout(tool)
-            .Where(entry =>
-                !entry.Lesson.Tools.Any(listed => listed.Id == tool && ToolSignature.AreUnrelated(listed.DefinitionHash, signatures?.GetValueOrDefault(tool)))
-            );
+    /// <summary>Returns the lessons about an offer's tools, and the general ones. If its tools are unknown, returns all of the task type's advice.</summary>
+    private List<LessonEntry> RankAdvice(Occasion.Run offer, IEnumerable<LessonEntry> notFromFeedback)
+    {
+        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
+        var general = offer.TaskType == TaskTypes.Default ? [] : FindGeneral(offer.TaskType);
+        var lists = offer.Tools is { } tools ? tools.Select(tool => FindAbout(tool, offer.Signatures)).Append(general) : [notFromFeedback];
+
+        // The tools take turns, so that one tool's lessons cannot fill the budget.
+        return Rankings.Interleave(lists.Select(BestFirst)).DistinctBy(entry => entry.Id).ToList();
+    }
+
+    /// <summary>Returns the lessons about a tool, without those about an unrelated tool that has the same ID.</summary>
+    private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures)
+    {
+        return _index.FindAbout(tool).Where(entry => !entry.Lesson.Tools.Any(IsNamesake));
+
+        bool IsNamesake(LessonTool listed) => listed.Id == tool && ToolSignature.AreUnrelated(listed.DefinitionHash, signatures?.GetValueOrDefault(tool));
+    }
 
     /// <summary>Returns the lessons of a task type that are about no particular tool or action.</summary>
     private IEnumerable<LessonEntry> FindGeneral(string taskType) =>
@@ -240,13 +303,20 @@ public sealed class LessonSelector
             return [];
         }
 
-        var related = task is null ? [] : await FindAsync(task, new(), reader, rule).ConfigureAwait(false);
-        var ranking = new OpeningRanking(reader.Scope, related.Select(entry => entry.Id).ToHashSet());
-        var stored = GetAll()
-            .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || reader.Scope.IsInProject(project)))
-            .ToList();
-        var allFit = AllFit(SelectedLesson.From(Admit(stored, reader, rule)), rule.MaxTokens);
-        return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
+        HashSet<string> relatedIds = [];
+        if (task is not null)
+        {
+            var related = await SearchAsync(task, new RecallOptions(), reader, rule).ConfigureAwait(false);
+            relatedIds.UnionWith(related.Select(entry => entry.Id));
+        }
+
+        var ranking = new OpeningRanking(reader.Scope, relatedIds);
+        var candidates = GetAll().Where(entry => MayBeInProject(entry.Lesson)).ToList();
+        var allFit = AllFit(SelectedLesson.From(Admit(candidates, reader, rule)), rule.MaxTokens);
+        return Admit(ranking.Order(candidates), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
+
+        // A text that several audiences share has a project in each of them, which Admit checks.
+        bool MayBeInProject(LessonInfo lesson) => lesson.Project is { } project && (lesson.Origins.Count > 0 || reader.Scope.IsInProject(project));
     }
 }
 

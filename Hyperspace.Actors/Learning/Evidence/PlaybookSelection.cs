@@ -34,8 +34,14 @@ internal sealed record Contender(string Id, string Author, long StatedMs, CheckE
     public bool IsRejected { get; init; }
 
     /// <summary>Each lesson that this lesson is to replace, with the person who asks for that. A rejection leaves only the merged duplicates.</summary>
-    public IEnumerable<(string Id, string Person)> Claims =>
-        Evidence.Checks.SelectMany(peer => peer.Check.Replaces, (peer, id) => (id, peer.Person)).Concat(IsRejected ? [] : Replaces.Select(id => (id, Author)));
+    public IEnumerable<(string Id, string Person)> Claims
+    {
+        get
+        {
+            var mergedDuplicates = Evidence.Checks.SelectMany(peer => peer.Check.Replaces, (peer, id) => (id, peer.Person));
+            return IsRejected ? mergedDuplicates : mergedDuplicates.Concat(Replaces.Select(id => (id, Author)));
+        }
+    }
 }
 
 /// <summary>The stage that the counts give a lesson, and their sum.</summary>
@@ -69,45 +75,74 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
     /// <summary>The explanation for a lesson that only unrated runs uphold. Counts cannot tell spot checks of a wrong lesson from rare exceptions.</summary>
     public const string Contradicted = "five corrections contradict it, so it awaits a person's approval";
 
+    // The lessons that have no stage yet. While a lesson is placed, these are the older ones.
     private readonly Dictionary<string, Contender> _unplaced = lessons.ToDictionary(lesson => lesson.Id);
+
+    // The people who ask to replace a lesson, by that lesson's ID.
     private readonly ILookup<string, string> _claimants = lessons.SelectMany(lesson => lesson.Claims).ToLookup(claim => claim.Id, claim => claim.Person);
+
+    // The ID of each replaced lesson's replacement, by the replaced lesson's ID.
     private readonly Dictionary<string, string> _replacedBy = [];
 
-    // A rejected lesson's first correction can also have taught an unrelated lesson.
+    // The runs on which the rejected lessons rest. Each peer's first is left out, because that correction can also have taught an unrelated lesson.
     private readonly HashSet<(string Peer, long Run)> _rejectedRuns =
     [
         .. from lesson in lessons where lesson.IsRejected from peer in lesson.Evidence.Checks from run in peer.Check.Failed.Skip(1) select (peer.Peer, run),
     ];
 
+    // A stage without a reason is active.
+    private static LessonStage Active => default;
+
     /// <summary>Returns the stage of each lesson, by its ID. The newest is placed first and replaces only older ones, so no cycle can form.</summary>
     public static Dictionary<string, Selection> Select(IEnumerable<Contender> lessons)
     {
         var newestFirst = lessons.OrderByDescending(lesson => lesson.StatedMs).ThenBy(lesson => lesson.Id, StringComparer.Ordinal).ToList();
-        return newestFirst.ToDictionary(lesson => lesson.Id, new PlaybookSelection(newestFirst).Place);
+        var selection = new PlaybookSelection(newestFirst);
+        var placed = new Dictionary<string, Selection>(newestFirst.Count);
+        foreach (var lesson in newestFirst)
+        {
+            placed.Add(lesson.Id, selection.Place(lesson));
+        }
+
+        return placed;
     }
 
+    /// <summary>
+    /// Returns whether a lesson displaces the older lessons that it claims. A usable lesson still does after it was replaced or rejected, or became obsolete.
+    /// A replacement that fails or is withdrawn gives way to the older lessons again.
+    /// </summary>
+    private static bool DisplacesOlder(Contender lesson, LessonStage stage)
+    {
+        var wasUsable = lesson.IsApproved || lesson.HeldReason is null;
+        var hasEnded = stage.Has(StageReasons.Replaced | StageReasons.Rejected) || lesson.Evidence.IsObsolete;
+        return stage.Kind == StageKind.Active || (wasUsable && hasEnded);
+    }
+
+    /// <summary>Gives a lesson its stage, and marks the older lessons that it replaces. All newer lessons must have been placed.</summary>
     private Selection Place(Contender lesson)
     {
         _unplaced.Remove(lesson.Id);
         var stage = Decide(lesson);
-        var older = lesson.Claims.Select(claim => _unplaced.GetValueOrDefault(claim.Id)).OfType<Contender>().ToList();
-        var defended = older.FindAll(old => !lesson.IsApproved && IsDefended(old));
-        if (stage.Kind == StageKind.Active && lesson.Evidence.Supporters.Count < 2 && defended is [var rival, ..])
+        var claimed = lesson.Claims.Select(claim => _unplaced.GetValueOrDefault(claim.Id)).OfType<Contender>().ToList();
+
+        // A person's approval overrides every defense.
+        var defended = lesson.IsApproved ? [] : claimed.FindAll(IsDefended);
+        var hasSeveralSupporters = lesson.Evidence.Supporters.Count > 1;
+        if (stage.Kind == StageKind.Active && !hasSeveralSupporters && defended is [var rival, ..])
         {
             stage = new(StageReasons.AwaitsCheck, $"it would replace lesson {rival.Id[..8]}, which a person or several other members' runs support");
         }
 
-        // A replacement that fails or is withdrawn gives way to the older lessons again.
-        var wasUsable = lesson.IsApproved || lesson.HeldReason is null;
-        if (stage.Kind == StageKind.Active || (wasUsable && (stage.Has(StageReasons.Replaced | StageReasons.Rejected) || lesson.Evidence.IsObsolete)))
+        if (DisplacesOlder(lesson, stage))
         {
-            older.Except(defended).ToList().ForEach(old => _replacedBy.TryAdd(old.Id, lesson.Id));
+            MarkReplaced(claimed.Except(defended), replacement: lesson);
         }
 
         // A person decides only on the latest wording. No agent receives either lesson, but untrusted text must not hide a reviewer's.
         if (lesson is { IsPending: true, Evidence.IsUnfounded: false })
         {
-            older.FindAll(old => old.IsPending && (old.IsUntrusted || !lesson.IsUntrusted)).ForEach(old => _replacedBy.TryAdd(old.Id, lesson.Id));
+            var earlierWordings = claimed.Where(old => old.IsPending && (old.IsUntrusted || !lesson.IsUntrusted));
+            MarkReplaced(earlierWordings, replacement: lesson);
         }
 
         return new(stage, lesson.Evidence.Counts)
@@ -118,32 +153,64 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
         };
     }
 
+    // The first replacement stays, which is the newest.
+    private void MarkReplaced(IEnumerable<Contender> older, Contender replacement)
+    {
+        foreach (var old in older)
+        {
+            _replacedBy.TryAdd(old.Id, replacement.Id);
+        }
+    }
+
     // The first row that applies decides.
     private LessonStage Decide(Contender lesson) =>
         lesson switch
         {
             { IsRejected: true } => new(StageReasons.Rejected, lesson.Rejection),
             _ when _replacedBy.ContainsKey(lesson.Id) => new(StageReasons.Replaced),
-            { IsApproved: true } => default,
+            { IsApproved: true } => Active,
             { Evidence.IsUnfounded: true } when lesson.Evidence.Checks.Any(peer => peer.Check.IsErased) => new(StageReasons.AwaitsPerson, Erased),
             { Evidence.IsUnfounded: true } => new(StageReasons.FailedCheck, "no correction supports it any more"),
             { Evidence.IsObsolete: true } => new(StageReasons.FailedCheck, "the agent or its convention has changed"),
             { HeldReason: { } reason } => new(StageReasons.AwaitsPerson, $"{reason}, so it awaits a person's approval"),
             _ when RepeatsRejected(lesson) => new(StageReasons.AwaitsPerson, "it shares its runs with a rejected lesson, so it awaits a person's approval"),
             { Evidence: { IsSupported: true, IsContradicted: true } } => new(StageReasons.AwaitsPerson, Contradicted),
-            { Evidence.IsSupported: true } => default,
+            { Evidence.IsSupported: true } => Active,
             _ => new(StageReasons.AwaitsCheck, "it needs the support of most of its latest runs"),
         };
 
-    private bool IsDefended(Contender old) =>
-        old is { IsRejected: false, Evidence.IsSupported: true }
-        && !_replacedBy.ContainsKey(old.Id)
-        && (old.IsApproved || (_claimants[old.Id].Distinct().Count() < 2 && old.Evidence.Supporters.Except(_claimants[old.Id]).Count() > 1));
+    /// <summary>Returns whether a supported lesson resists its replacement: a person approved it, or one claimant stands against several supporters.</summary>
+    private bool IsDefended(Contender old)
+    {
+        var isStanding = old is { IsRejected: false, Evidence.IsSupported: true } && !_replacedBy.ContainsKey(old.Id);
+        if (!isStanding)
+        {
+            return false;
+        }
 
+        if (old.IsApproved)
+        {
+            return true;
+        }
+
+        var claimants = _claimants[old.Id].ToHashSet();
+        var otherSupporters = old.Evidence.Supporters.Except(claimants).Count();
+        return claimants.Count < 2 && otherSupporters > 1;
+    }
+
+    /// <summary>Returns whether a lesson rests on the runs of a rejected one.</summary>
     private bool RepeatsRejected(Contender lesson)
     {
+        // A witness is a person with a peer on which most of the lesson's runs also belong to rejected lessons.
         var witnesses = lesson.Evidence.Checks.Where(IsMostlyRejected).Select(peer => peer.Person).ToHashSet();
-        return witnesses.Count > 1 || (witnesses.Count == 1 && lesson.Evidence.Supporters.Except(witnesses).Count() < 2);
+        if (witnesses.Count != 1)
+        {
+            return witnesses.Count > 1;
+        }
+
+        // A lone witness cannot outweigh several other supporters.
+        var otherSupporters = lesson.Evidence.Supporters.Except(witnesses).Count();
+        return otherSupporters < 2;
 
         bool IsMostlyRejected(PeerCheck peer) => 2 * peer.Check.Failed.Count(run => _rejectedRuns.Contains((peer.Peer, run))) > peer.Check.Failed.Count;
     }
