@@ -13,11 +13,15 @@ internal sealed class AnswerObserver(string api)
     private const int MaxEntries = 1000;
 
     private readonly StringBuilder _text = new();
+
+    // A stream sends a call's arguments in fragments, which name the call by its index.
     private readonly List<(long? Index, ObservedCall Call, StringBuilder Arguments)> _calls = [];
     private TokenUsage _usage;
     private bool _hasFinalUsage;
+
+    // The characters and the fragments of all output, including the reasoning. Each gives an estimate of the output tokens.
     private long _outputLength;
-    private long _chunks;
+    private long _outputFragments;
 
     /// <summary>The response's ID, or null.</summary>
     public string? Id { get; private set; }
@@ -40,7 +44,7 @@ internal sealed class AnswerObserver(string api)
     public TokenUsage? Reported => _hasFinalUsage ? _usage : null;
 
     /// <summary>A lower bound of the usage so far.</summary>
-    public TokenUsage Seen => _usage with { Output = Math.Max(_usage.Output, Math.Max(_chunks, _outputLength / ModelJson.BytesPerToken)) };
+    public TokenUsage Seen => _usage with { Output = Math.Max(_usage.Output, Math.Max(_outputFragments, _outputLength / ModelJson.BytesPerToken)) };
 
     /// <summary>Returns the calls that the client is to run.</summary>
     public List<ObservedCall> GetCalls() =>
@@ -49,10 +53,11 @@ internal sealed class AnswerObserver(string api)
     /// <summary>Reads a whole body. Some servers stream although the request did not ask for it.</summary>
     public void ReadBody(ReadOnlyMemory<byte> body)
     {
-        if (body.Span.TrimStart(" \t\r\n"u8).StartsWith("{"u8))
+        var isJson = body.Span.TrimStart(" \t\r\n"u8).StartsWith("{"u8);
+        if (isJson)
         {
             IsComplete = true;
-            Read(body);
+            ReadJson(body);
             return;
         }
 
@@ -72,34 +77,51 @@ internal sealed class AnswerObserver(string api)
             _hasFinalUsage = _usage != default;
         }
 
-        return data.Span.StartsWith("{"u8) && Read(data);
+        if (!data.Span.StartsWith("{"u8))
+        {
+            return false;
+        }
+
+        return ReadJson(data);
     }
 
-    private bool Read(ReadOnlyMemory<byte> json)
+    /// <summary>Reads a whole response or one event of a stream. Returns whether it only reports the usage.</summary>
+    private bool ReadJson(ReadOnlyMemory<byte> json)
     {
         try
         {
             using var document = ModelJson.Parse(json);
             var root = document.RootElement;
+
+            // An event can wrap the response: in "response" for the Responses API, and in "message" for the Messages API.
             var response = root.At("response").Or(root.At("message")).Or(root);
             HasFailed |= response.At("error").IsSet() || root.At("type").Text() == "error";
 
-            // Some servers give each chunk a new ID, and clients keep the first or the last.
-            Id ??= AddId(response.At("id"));
+            // Some servers give each chunk a new ID, and clients keep the first or the last. Both are therefore recorded.
+            if (Id is null)
+            {
+                Id = AddId(response.At("id"));
+            }
+
             switch (api)
             {
                 case ModelRoute.Responses:
-                    ReadResponse(root, response);
+                    ReadResponsesEvent(root, response);
                     break;
                 case ModelRoute.Messages:
-                    ReadMessage(root, response);
+                    ReadMessagesEvent(root, response);
                     break;
                 default:
-                    ReadChoices(root.At("choices"));
+                    ReadChatChoices(root.At("choices"));
                     break;
             }
 
-            AddId(IsComplete ? response.At("id") : default);
+            // The last ID and the usage follow the content, because the content tells whether the answer is complete.
+            if (IsComplete)
+            {
+                AddId(response.At("id"));
+            }
+
             var usage = response.At("usage").Or(root.At("x_groq").At("usage"));
             ReadUsage(usage);
             return usage.IsSet() && !root.At("choices").Items().Any() && !HasFailed;
@@ -120,23 +142,28 @@ internal sealed class AnswerObserver(string api)
         }
     }
 
-    private void ReadChoices(JsonElement choices)
+    /// <summary>Reads the choices of the Chat Completions API. A choice has a whole message or a delta, with the same fields.</summary>
+    private void ReadChatChoices(JsonElement choices)
     {
         foreach (var choice in choices.Items())
         {
-            // Some servers send both fields, and repeat the whole message in a stream's last chunk.
-            var isWhole = !choice.At("delta").IsSet() || (_text.Length + _calls.Count == 0 && choice.At("message").IsSet() && IsEmpty(choice.At("delta")));
-            var delta = choice.At(isWhole ? "message" : "delta");
-            AddId(delta.At("audio").At("id"));
-            if (choice.At("index").Count() is not null)
+            var isWhole = HasWholeMessage(choice);
+            var message = choice.At(isWhole ? "message" : "delta");
+            AddId(message.At("audio").At("id"));
+
+            // Only the first choice is the answer. Count() returns null for its index, 0.
+            var isAlternative = choice.At("index").Count() is not null;
+            if (isAlternative)
             {
-                Append(null, delta.At("content").JoinText());
+                CountOutput(message.At("content").JoinText());
                 continue;
             }
 
-            Append(_text, delta.At("content").Or(delta.At("refusal")).Or(delta.At("audio").At("transcript")).Or(choice.At("text")).JoinText());
-            Append(null, delta.At("reasoning_content").Or(delta.At("reasoning")).Text());
-            foreach (var call in delta.At("tool_calls").Items().Append(delta.At("function_call")).Where(call => call.IsSet()))
+            var content = message.At("content").Or(message.At("refusal")).Or(message.At("audio").At("transcript")).Or(choice.At("text"));
+            AppendOutput(_text, content.JoinText());
+            CountOutput(message.At("reasoning_content").Or(message.At("reasoning")).Text());
+            var calls = message.At("tool_calls").Items().Append(message.At("function_call"));
+            foreach (var call in calls.Where(call => call.IsSet()))
             {
                 ReadChatCall(call, isWhole);
             }
@@ -146,26 +173,49 @@ internal sealed class AnswerObserver(string api)
         }
     }
 
+    private bool HasWholeMessage(JsonElement choice)
+    {
+        var delta = choice.At("delta");
+        if (!delta.IsSet())
+        {
+            return true;
+        }
+
+        // Some servers send both fields, and repeat the whole message in a stream's last chunk.
+        var isAnswerEmpty = _text.Length == 0 && _calls.Count == 0;
+        return isAnswerEmpty && choice.At("message").IsSet() && IsEmpty(delta);
+    }
+
     private static bool IsEmpty(JsonElement delta) =>
         delta.ValueKind != JsonValueKind.Object || delta.EnumerateObject().All(field => field.NameEquals("role") || field.Value.ToString() is "" or "[]");
 
-    // Some servers give every parallel call the index 0, so a new ID also begins a new call.
     private void ReadChatCall(JsonElement json, bool isWhole)
     {
         var index = json.At("index").Count();
         var fragment = RequestTranscript.ReadCall(json.At("id").Or(json.At("name")).Text(), json);
-        var known = isWhole ? null : _calls.FindLast(entry => entry.Index == index && (fragment.Id is "" || fragment.Id == entry.Call.Id)).Arguments;
-        Append(known ?? AddCall(index, fragment), fragment.Input);
+        var arguments = isWhole ? null : FindContinuedArguments(index, fragment.Id);
+        if (arguments is null)
+        {
+            arguments = AddCall(index, fragment);
+        }
+
+        AppendOutput(arguments, fragment.Input);
     }
 
-    private void ReadMessage(JsonElement root, JsonElement message)
+    // Some servers give every parallel call the index 0, so a new ID also begins a new call.
+    private StringBuilder? FindContinuedArguments(long? index, string? callId) =>
+        _calls.FindLast(entry => entry.Index == index && (callId is "" || callId == entry.Call.Id)).Arguments;
+
+    /// <summary>Reads a whole message of the Messages API, or an event that starts a content block or continues one.</summary>
+    private void ReadMessagesEvent(JsonElement root, JsonElement message)
     {
         var delta = root.At("delta");
         var index = root.At("index").Count();
         AddId(message.At("container").Or(delta.At("container")).At("id"));
-        foreach (var block in message.At("content").Items().Append(root.At("content_block")))
+        var blocks = message.At("content").Items().Append(root.At("content_block"));
+        foreach (var block in blocks)
         {
-            Append(_text, block.At("text").Text());
+            AppendOutput(_text, block.At("text").Text());
             var type = block.At("type").Text();
             if (type == "tool_use")
             {
@@ -177,20 +227,22 @@ internal sealed class AnswerObserver(string api)
             }
         }
 
-        Append(_text, delta.At("text").Text());
-        Append(null, delta.At("thinking").Text());
-        Append(_calls.FindLast(entry => entry.Index == index).Arguments, delta.At("partial_json").Text());
+        AppendOutput(_text, delta.At("text").Text());
+        CountOutput(delta.At("thinking").Text());
+        var arguments = _calls.FindLast(entry => entry.Index == index).Arguments;
+        AppendOutput(arguments, delta.At("partial_json").Text());
         IsComplete |= delta.At("stop_reason").IsSet() || root.At("type").Text() == "message_stop";
     }
 
-    private void ReadResponse(JsonElement root, JsonElement response)
+    /// <summary>Reads a whole response of the Responses API, or an event. Deltas are only counted, and the finished items give the answer.</summary>
+    private void ReadResponsesEvent(JsonElement root, JsonElement response)
     {
         var type = root.At("type").Text();
-        Append(null, root.At("delta").Text());
+        CountOutput(root.At("delta").Text());
         AddId(root.At("item").At("id"));
         if (type == "response.output_item.done")
         {
-            ReadItem(root.At("item"));
+            ReadResponsesItem(root.At("item"));
         }
 
         // The last event repeats the items, though not at every provider.
@@ -199,11 +251,14 @@ internal sealed class AnswerObserver(string api)
         {
             _text.Clear();
             _calls.Clear();
-            response.At("output").Items().ToList().ForEach(ReadItem);
+            foreach (var item in response.At("output").Items())
+            {
+                ReadResponsesItem(item);
+            }
         }
     }
 
-    private void ReadItem(JsonElement item)
+    private void ReadResponsesItem(JsonElement item)
     {
         var type = item.At("type").Text();
         var callId = item.At("call_id").Text();
@@ -213,7 +268,10 @@ internal sealed class AnswerObserver(string api)
         {
             _text.Append(item.At("content").JoinText());
             _outputLength = Math.Max(_outputLength, _text.Length);
-            item.At("content").Items().ToList().ForEach(part => AddFiles(part.At("annotations")));
+            foreach (var part in item.At("content").Items())
+            {
+                AddFiles(part.At("annotations"));
+            }
         }
         else if (type.EndsWith("_output", StringComparison.Ordinal))
         {
@@ -228,6 +286,7 @@ internal sealed class AnswerObserver(string api)
         AddFiles(item.At("results"));
     }
 
+    /// <summary>Adds a call. Returns the buffer for its arguments, or null if there are too many calls.</summary>
     private StringBuilder? AddCall(long? index, ObservedCall call)
     {
         if (_calls.Count >= MaxEntries)
@@ -239,17 +298,35 @@ internal sealed class AnswerObserver(string api)
         return _calls[^1].Arguments;
     }
 
-    private void Append(StringBuilder? target, string output)
+    private void CountOutput(string output)
     {
-        _chunks += Math.Min(1, output.Length);
-        _outputLength += output.Length;
+        if (output.Length > 0)
+        {
+            _outputFragments++;
+            _outputLength += output.Length;
+        }
+    }
+
+    /// <summary>Counts output, and stores it if there is a target and all output so far is within the limit.</summary>
+    private void AppendOutput(StringBuilder? target, string output)
+    {
+        CountOutput(output);
         if (_outputLength <= ModelApiLimits.MaxAnswerCharacters)
         {
             target?.Append(output);
         }
     }
 
-    private void AddFiles(JsonElement list) => Files.UnionWith(list.Items().Select(entry => AddId(entry.At("file_id"))).OfType<string>());
+    private void AddFiles(JsonElement list)
+    {
+        foreach (var entry in list.Items())
+        {
+            if (AddId(entry.At("file_id")) is { } id)
+            {
+                Files.Add(id);
+            }
+        }
+    }
 
     // IDs are read only where the provider writes them. A tenant could otherwise make the model repeat another tenant's ID, and so acquire it.
     private string? AddId(JsonElement value)
