@@ -178,11 +178,25 @@ public sealed class FollowerAgents : IDisposable
         // Most runs claim only their snapshot's lessons, which spares the leader a request.
         public async Task<Reply<AgentMessages.RunClaims>> CheckClaimsAsync(TrajectoryCommands.Record run, AgentMessages.RunClaims claims)
         {
-            var isKnown = claims is { Errors: [], Calls: [] } && (claims.Lessons is [] || await CitesSnapshotAsync().ConfigureAwait(false));
-            return isKnown ? claims : await Link.EnqueueAsync<AgentMessages.RunClaims>(claims).ConfigureAwait(false);
-
-            async Task<bool> CitesSnapshotAsync()
+            if (await ClaimsOnlySnapshotAsync().ConfigureAwait(false))
             {
+                return claims;
+            }
+
+            return await Link.EnqueueAsync<AgentMessages.RunClaims>(claims).ConfigureAwait(false);
+
+            async Task<bool> ClaimsOnlySnapshotAsync()
+            {
+                if (claims is not { Errors: [], Calls: [] })
+                {
+                    return false;
+                }
+
+                if (claims.Lessons is [])
+                {
+                    return true;
+                }
+
                 var offer = new Occasion.Run(run.TaskType, Task: null, run.Adapter!.Tools, run.Adapter.Signatures);
                 var snapshot = await follower._snapshots.GetAsync(pass, offer).ConfigureAwait(false);
                 return snapshot.Value is { } lessons && claims.Lessons.All(lessons.Contains);

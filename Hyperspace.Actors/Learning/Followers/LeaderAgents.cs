@@ -62,14 +62,21 @@ internal sealed class LeaderAgents(
         return new([.. replies.Select(reply => reply.ToMessage())]);
     }
 
-    private async Task<Reply<IInternalMessage>> ServeItemAsync(object request) =>
-        request switch
+    private async Task<Reply<IInternalMessage>> ServeItemAsync(object request)
+    {
+        switch (request)
         {
-            AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
-            AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
-            AgentMessages.RunClaims claims => await leader.CheckClaimsAsync(claims).ConfigureAwait(false),
-            _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
-        };
+            case AgentMessages.Admit when !tokens.HasRecovered:
+                return LeaderLink.Unavailable;
+            case AgentMessages.Admit admit:
+                return Admit(admit.SecretHash) is { } pass ? pass : InvalidToken;
+            case AgentMessages.RunClaims claims:
+                return await leader.CheckClaimsAsync(claims).ConfigureAwait(false);
+            default:
+                var refusal = await ApplyAsync(request).ConfigureAwait(false);
+                return refusal is null ? new AgentMessages.Noted() : refusal;
+        }
+    }
 
     private AgentPass? Admit(string secretHash)
     {

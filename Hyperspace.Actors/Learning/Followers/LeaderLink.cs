@@ -54,7 +54,13 @@ internal sealed class LeaderLink : IDisposable
         where T : class
     {
         var request = new Request(message, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        return _waiting.Writer.TryWrite(request) ? ToReply<T>(await request.Result.Task.ConfigureAwait(false)) : Unavailable;
+        if (!_waiting.Writer.TryWrite(request))
+        {
+            return Unavailable;
+        }
+
+        var result = await request.Result.Task.ConfigureAwait(false);
+        return ToReply<T>(result);
     }
 
     /// <summary>Reports a stored change with the next batch. The change stands even if the leader has failed, because the next one reads the store.</summary>

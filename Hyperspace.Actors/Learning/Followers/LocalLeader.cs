@@ -66,9 +66,13 @@ internal sealed class LocalLeader(
 
     public async Task<Refusal?> ReportRunAsync(AgentMessages.Recorded recorded)
     {
-        if (recorded.Erasure is { } check && await eraser.CheckAsync(check).ConfigureAwait(false) is { } erased)
+        if (recorded.Erasure is { } check)
         {
-            return erased;
+            var erased = await eraser.CheckAsync(check).ConfigureAwait(false);
+            if (erased is not null)
+            {
+                return erased;
+            }
         }
 
         effects.CountRun();

@@ -243,12 +243,13 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         var (edit, publication) = saved.Value;
         var lessons = edit.Preview ?? Find(edit.Ids).ConvertAll(lesson => _view.Catalog.GetStaged(lesson, command.Scope, Access.Directory));
         var isReport = command is LessonCommands.Add or LessonCommands.Publish or LessonCommands.Approve or TrajectoryCommands.Reflect { IsPreview: false };
+        var delivery = Task.FromResult<bool?>(null);
         if (isReport)
         {
             _followed.Tell(new TaskTypeUsed(_taskType, edit.Audiences.Contains(Audience.Public)));
+            delivery = IsWaitingAsync(edit, publication);
         }
 
-        var delivery = isReport ? IsWaitingAsync(edit, publication) : Task.FromResult<bool?>(null);
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
                 LessonCommands.Freeze or LessonCommands.Resume or PlaybookMessages.Withhold => Done.Instance,
@@ -302,7 +303,13 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
 
         var confirmations = publication.WaitAsync(needed: 1);
         await ((Task)confirmations).WaitAsync(CatalogLimits.MaxConfirmationWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !confirmations.IsCompleted || await confirmations.ConfigureAwait(false) == 0;
+        if (!confirmations.IsCompleted)
+        {
+            return true;
+        }
+
+        var count = await confirmations.ConfigureAwait(false);
+        return count == 0;
     }
 
     private async Task WithdrawObsoleteAsync()

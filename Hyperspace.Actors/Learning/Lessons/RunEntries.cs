@@ -52,7 +52,14 @@ internal sealed class RunEntries(
             await copies.WaitAsync().ConfigureAwait(false);
             var version = services.Access.Directory.Version;
             var stale = file.Changes.TakeTaskTypes();
-            stale.UnionWith(version == _trustVersion ? [] : _entryIds.Keys.Concat(await inventory.ListTaskTypesAsync(Everything).ConfigureAwait(false)));
+            var hasTrustChanged = version != _trustVersion;
+            if (hasTrustChanged)
+            {
+                var indexed = _entryIds.Keys;
+                var stored = await inventory.ListTaskTypesAsync(Everything).ConfigureAwait(false);
+                stale.UnionWith(indexed.Concat(stored));
+            }
+
             foreach (var taskType in stale)
             {
                 var request = new TrajectoryMessages.GetWorkingSet(taskType);

@@ -22,10 +22,16 @@ internal sealed class RunTraces(IRunStore store, LessonProjection view, IReadOnl
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     /// <inheritdoc/>
-    public Task EraseResultsAsync(IEnumerable<ByteString> tags) =>
-        tags.Where(tag => tag.Length == PaidOutcomes.TagBytes).ToList() is { Count: > 0 } valid
-            ? AskAsync<ActorKeys.CallHistory>(new EraseResults(valid))
-            : Task.CompletedTask;
+    public Task EraseResultsAsync(IEnumerable<ByteString> tags)
+    {
+        var valid = tags.Where(tag => tag.Length == PaidOutcomes.TagBytes).ToList();
+        if (valid.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        return AskAsync<ActorKeys.CallHistory>(new EraseResults(valid));
+    }
 
     /// <inheritdoc/>
     public async Task<List<LessonInfo>> WithholdLessonsAsync(List<RunRated> changes)

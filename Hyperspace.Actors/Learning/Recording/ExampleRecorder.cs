@@ -44,7 +44,13 @@ internal sealed class ExampleRecorder(
             return redacted.Refusal;
         }
 
-        return await ValidateAsync(command, redacted.Value).ConfigureAwait(false) ?? await StoreAsync(command, redacted.Value, leader).ConfigureAwait(false);
+        var invalid = await ValidateAsync(command, redacted.Value).ConfigureAwait(false);
+        if (invalid is not null)
+        {
+            return invalid;
+        }
+
+        return await StoreAsync(command, redacted.Value, leader).ConfigureAwait(false);
     }
 
     private async Task<Reply<TrajectoryRecorded>> StoreAsync(TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
@@ -89,7 +95,12 @@ internal sealed class ExampleRecorder(
             await effects.RecordAsync(run!, added.Failures is not null).ConfigureAwait(false);
         }
 
-        var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
+        var isWaiting = false;
+        if (command.AwaitsMembers && sharing.Audience.CircleId is not null)
+        {
+            isWaiting = !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
+        }
+
         return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report)
         {
             IsWaiting = isWaiting,
@@ -101,7 +112,13 @@ internal sealed class ExampleRecorder(
     {
         var confirmations = publication.WaitAsync(needed: 1);
         await ((Task)confirmations).WaitAsync(ConfirmationTimeout, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return confirmations.IsCompleted && await confirmations.ConfigureAwait(false) > 0;
+        if (!confirmations.IsCompleted)
+        {
+            return false;
+        }
+
+        var count = await confirmations.ConfigureAwait(false);
+        return count > 0;
     }
 
     private async Task<Refusal?> ValidateAsync(TrajectoryCommands.Record command, Trajectory run)
@@ -113,17 +130,35 @@ internal sealed class ExampleRecorder(
         }
 
         // The session must exist, because its contexts are credited with this run.
-        var refusal = command.SessionId is { Length: > 0 } session
-            ? await CheckSessionAsync(new(session), ProjectScope.Unrestricted).ConfigureAwait(false)
-            : null;
-        return refusal ?? (command.ContextId is { } context ? await contexts.ValidateAsync(command.TaskType, context).ConfigureAwait(false) : null);
+        if (command.SessionId is { Length: > 0 } session)
+        {
+            var refusal = await CheckSessionAsync(new(session), ProjectScope.Unrestricted).ConfigureAwait(false);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
+        }
+
+        if (command.ContextId is not { } context)
+        {
+            return null;
+        }
+
+        return await contexts.ValidateAsync(command.TaskType, context).ConfigureAwait(false);
 
         bool IsSameTask(StoredTrajectory other) => other.TaskType == run.TaskType && other.Goal == Wording.GetKey(Redactor.Apply(run.Input, other.Audience));
     }
 
-    private async Task<bool> IsForeignSessionAsync(TrajectoryCommands.Record command) =>
-        command.SessionId is { Length: > 0 } session
-        && await CheckSessionAsync(new(session), command.Scope).ConfigureAwait(false) is { Code: not ErrorCodes.Timeout };
+    private async Task<bool> IsForeignSessionAsync(TrajectoryCommands.Record command)
+    {
+        if (command.SessionId is not { Length: > 0 } session)
+        {
+            return false;
+        }
+
+        var refusal = await CheckSessionAsync(new(session), command.Scope).ConfigureAwait(false);
+        return refusal is { Code: not ErrorCodes.Timeout };
+    }
 
     private async Task<Refusal?> CheckSessionAsync(SessionId sessionId, ProjectScope scope)
     {

@@ -140,7 +140,8 @@ internal sealed class FeedbackExchange : IDisposable
             .ToLookup(item => _eraser.IsErased(item.Rater, item.RatedMs > 0 ? item.RatedMs : item.TimeMs, run.Playbook));
         foreach (var item in feedback[false])
         {
-            await _effects.ChangeAsync(await _store.RateAsync(locator, [item]).ConfigureAwait(false) ?? []).ConfigureAwait(false);
+            var changes = await _store.RateAsync(locator, [item]).ConfigureAwait(false);
+            await _effects.ChangeAsync(changes ?? []).ConfigureAwait(false);
         }
 
         if (feedback[true].Any())

@@ -71,7 +71,13 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
     // A failure of the disk is thrown, so that the feed retries. After any other refusal, the sealed feedback stays until it expires.
     public async Task PublishAsync(List<SignedEnvelope> signed)
     {
-        if (signed.Count > 0 && (await records.PublishAsync(signed).ConfigureAwait(false)).Refusal is { Code: ErrorCodes.JournalFailed } refusal)
+        if (signed.Count == 0)
+        {
+            return;
+        }
+
+        var published = await records.PublishAsync(signed).ConfigureAwait(false);
+        if (published.Refusal is { Code: ErrorCodes.JournalFailed } refusal)
         {
             throw new IOException(refusal.Message);
         }

@@ -157,7 +157,12 @@ internal sealed class RunEffects(
         var applying = ApplyInTurnAsync(locator, before, isFirst);
         applying.LogFailure(log, "apply the verdict of a run");
         await ((Task)applying).WaitAsync(MaxWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return applying.IsCompleted ? await applying.ConfigureAwait(false) : null;
+        if (!applying.IsCompleted)
+        {
+            return null;
+        }
+
+        return await applying.ConfigureAwait(false);
     }
 
     // The run is read within its turn, so that the last verdict is also the last one applied.
@@ -177,14 +182,20 @@ internal sealed class RunEffects(
                 await contexts.CreditAsync(content, isAccepted is true).ConfigureAwait(false);
             }
 
-            var unpublished = run.IsConversation ? null : await publisher.PublishVerdictAsync(run, content.Id).ConfigureAwait(false);
+            Refusal? unpublished = null;
+            if (!run.IsConversation)
+            {
+                unpublished = await publisher.PublishVerdictAsync(run, content.Id).ConfigureAwait(false);
+            }
+
             if (run.TeachesThroughWorker)
             {
                 var unsent = await sealedFeedback.ForwardAsync(run, content.WorkerRunId).ConfigureAwait(false);
                 unpublished ??= unsent;
             }
 
-            var refusal = await JudgeAsync(run, content, GetToolOutcomes(run, content, isFirst, before)).ConfigureAwait(false) ?? unpublished;
+            var unjudged = await JudgeAsync(run, content, GetToolOutcomes(run, content, isFirst, before)).ConfigureAwait(false);
+            var refusal = unjudged ?? unpublished;
             if (refusal is not null)
             {
                 log.LogWarning("Failed to apply the verdict of a run. Unless it is the middleware's, this is retried every hour: {Reason}", refusal.Message);

@@ -132,7 +132,15 @@ public sealed class RunEraser
         });
 
     /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
-    internal Task ResumeErasuresAsync() => _store.ListPendingErasures() is { Count: > 0 } pending ? CompleteErasureAsync(pending) : Task.CompletedTask;
+    internal Task ResumeErasuresAsync()
+    {
+        if (_store.ListPendingErasures() is not { Count: > 0 } pending)
+        {
+            return Task.CompletedTask;
+        }
+
+        return CompleteErasureAsync(pending);
+    }
 
     /// <summary>Returns the check for a run or a rating that was on its way since a time, or null if it names no user or no time.</summary>
     internal static AgentMessages.CheckErasure? CreateCheck(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId) =>

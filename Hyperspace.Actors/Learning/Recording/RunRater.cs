@@ -20,21 +20,28 @@ internal sealed class RunRater(IRunStore store)
     );
 
     /// <summary>Saves a conversation's first rating. The leader takes any other, because that can withdraw a lesson's evidence or a signed copy.</summary>
-    public Task<Reply<FeedbackSaved>> RateAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader) =>
-        !TaskRecorder.IsTaskId(submitted.RunId)
-        && store.Find(RunKeys.GetLocator(submitted.RunId)) is { IsConversation: true, Feedback: [] } run
-        && run.IsIn(scope)
-            ? SaveAsync(run, submitted, scope, leader)
-            : leader.SubmitAsync(submitted, scope);
+    public Task<Reply<FeedbackSaved>> RateAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
+    {
+        if (FindUnratedConversation(submitted.RunId, scope) is { } run)
+        {
+            return SaveAsync(run, submitted, scope, leader);
+        }
+
+        return leader.SubmitAsync(submitted, scope);
+    }
 
     /// <summary>Saves feedback on a run of the scope, in place of its rater's earlier feedback.</summary>
     public async Task<Reply<FeedbackSaved>> SaveAsync(LoggedRun run, RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
         var feedback = ToWire(submitted, scope, leader.NextTime());
         var erasure = RunEraser.CreateCheck(submitted.Rater, submitted.RatedAt, run.Playbook, runId: null);
-        if (erasure is not null && await leader.CheckErasureAsync(erasure).ConfigureAwait(false) is { } erased)
+        if (erasure is not null)
         {
-            return erased;
+            var erased = await leader.CheckErasureAsync(erasure).ConfigureAwait(false);
+            if (erased is not null)
+            {
+                return erased;
+            }
         }
 
         if (!MayRate(feedback, run))
@@ -43,13 +50,22 @@ internal sealed class RunRater(IRunStore store)
             return new Refusal(ErrorCodes.InvalidParams, Message);
         }
 
-        var refusal = await store.RateAsync(run.Locator, [feedback]).ConfigureAwait(false) switch
+        var changes = await store.RateAsync(run.Locator, [feedback]).ConfigureAwait(false);
+        if (changes is null)
         {
-            null => TooManyRaters,
-            [var change] => await leader.ReportRatingAsync(change).ConfigureAwait(false),
-            _ => null,
-        };
-        return refusal is null ? new FeedbackSaved(IsWaiting: false, run.Playbook.Audience) : refusal;
+            return TooManyRaters;
+        }
+
+        if (changes is [var change])
+        {
+            var unreported = await leader.ReportRatingAsync(change).ConfigureAwait(false);
+            if (unreported is not null)
+            {
+                return unreported;
+            }
+        }
+
+        return new FeedbackSaved(IsWaiting: false, run.Playbook.Audience);
     }
 
     // Feedback on a conversation without a task type would change nothing.
@@ -69,4 +85,15 @@ internal sealed class RunRater(IRunStore store)
             RatedMs = feedback.RatedAt?.ToUnixTimeMilliseconds() ?? 0,
             TaskTypes = { scope.TaskTypes ?? [] },
         };
+
+    private LoggedRun? FindUnratedConversation(string runId, ProjectScope scope)
+    {
+        if (TaskRecorder.IsTaskId(runId))
+        {
+            return null;
+        }
+
+        var run = store.Find(RunKeys.GetLocator(runId));
+        return run is { IsConversation: true, Feedback: [] } && run.IsIn(scope) ? run : null;
+    }
 }

@@ -48,7 +48,13 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
         }
 
         var stored = await store.AddAsync(composed.Value).ConfigureAwait(false);
-        return await ReportAsync(command, composed.Value, stored, leader).ConfigureAwait(false) ?? Confirm(composed.Value, stored);
+        var refusal = await ReportAsync(command, composed.Value, stored, leader).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return Confirm(composed.Value, stored);
     }
 
     /// <summary>Returns the stored form of a run, with its claims checked. A run without an ID gets a random one.</summary>
@@ -90,7 +96,12 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
         var erasure = RunEraser.CreateCheck(command.User, command.Adapter!.StartedAt, added.Run.Playbook, added.Content.Id);
         if (stored is null)
         {
-            return erasure is null ? null : await leader.CheckErasureAsync(erasure).ConfigureAwait(false);
+            if (erasure is null)
+            {
+                return null;
+            }
+
+            return await leader.CheckErasureAsync(erasure).ConfigureAwait(false);
         }
 
         var hasEffects = stored.Feedback.Count > 0 || command.Steps.Any(step => !step.Ok);

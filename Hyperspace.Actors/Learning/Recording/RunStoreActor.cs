@@ -48,8 +48,15 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         });
         Receive<Status.Failure>(failed => _log.Warning("Failed to expire or erase runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
 
-        Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command) =>
-            command.Task is null ? recorder.RecordAsync(command, leader) : tasks.RecordAsync(command, leader);
+        Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
+        {
+            if (command.Task is not null)
+            {
+                return tasks.RecordAsync(command, leader);
+            }
+
+            return recorder.RecordAsync(command, leader);
+        }
 
         async Task SweepAsync()
         {

@@ -18,9 +18,18 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
     public async Task<List<Refusal>> ObserveAsync(long number)
     {
         var state = GetState(maxNumber: number - 1);
-        return Read(number, limit: 1).FirstOrDefault() is { } recent && recent.Stored.Number == number && state.Add(recent)
-            ? await SaveFactsAsync(recent, [.. FailureFacts.Find(recent.Run, state.GetRuns(recent.Topic))]).ConfigureAwait(false)
-            : [];
+        var recent = Read(number, limit: 1).FirstOrDefault();
+        if (recent is null || recent.Stored.Number != number)
+        {
+            return [];
+        }
+
+        if (!state.Add(recent))
+        {
+            return [];
+        }
+
+        return await SaveFactsAsync(recent, [.. FailureFacts.Find(recent.Run, state.GetRuns(recent.Topic))]).ConfigureAwait(false);
     }
 
     /// <summary>Gives a run its late reward, or forgets an erased run.</summary>

@@ -49,8 +49,16 @@ internal sealed record KnownLesson(string Id, string Text, LessonStage Stage)
 internal sealed class FeedbackPlaybook(LessonProjection view, RecordExchange records, LessonSelector selector, LessonWriter writer, TimeProvider time)
 {
     /// <summary>Returns whether feedback may change a playbook now.</summary>
-    public async Task<bool> IsOpenAsync(PlaybookKey key) =>
-        records.CanWrite(key.Audience) && await view.WaitAsync().ConfigureAwait(false) && !view.IsPaused(key);
+    public async Task<bool> IsOpenAsync(PlaybookKey key)
+    {
+        if (!records.CanWrite(key.Audience))
+        {
+            return false;
+        }
+
+        var isCurrent = await view.WaitAsync().ConfigureAwait(false);
+        return isCurrent && !view.IsPaused(key);
+    }
 
     /// <summary>Returns the lessons for a reflection on runs of one kind, newest first.</summary>
     public async Task<List<KnownLesson>> ListAsync(IReadOnlyList<RatedRun> runs)
@@ -123,15 +131,22 @@ internal sealed class FeedbackPlaybook(LessonProjection view, RecordExchange rec
             // A convention can change back, or two members can choose the same words. The known lesson is then stated again.
             var id = lesson.GetId(key.TaskType);
             var isRestated = lesson.HeldReason is null && known.GetValueOrDefault(id) is { Stage.Reason: not StageReasons.Rejected };
-            var refusal = isRestated ? null : (await writer.SaveAsync(ToCommand(lesson, result.Batch)).ConfigureAwait(false)).Refusal;
-            if (refusal is not null)
+            if (!isRestated)
             {
-                result.Discard(
-                    lesson.Change.Grounds,
-                    refusal.Code is ErrorCodes.JournalFailed or ErrorCodes.Timeout ? throw new IOException(refusal.Message) : refusal.Message
-                );
+                var written = await writer.SaveAsync(ToCommand(lesson, result.Batch)).ConfigureAwait(false);
+                if (written.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } failure)
+                {
+                    throw new IOException(failure.Message);
+                }
+
+                if (written.Refusal is { } refusal)
+                {
+                    result.Discard(lesson.Change.Grounds, refusal.Message);
+                    continue;
+                }
             }
-            else if (saved.Add(id) && !lesson.IsConfidential)
+
+            if (saved.Add(id) && !lesson.IsConfidential)
             {
                 // The circle receives no count of a confidential lesson, because its ID would confirm a guess of its text.
                 Apply(id, lesson.Change, isStated: true);
@@ -199,7 +214,12 @@ internal sealed class FeedbackPlaybook(LessonProjection view, RecordExchange rec
     {
         var checks = OwnChecks.Load(records, key);
         changes.ForEach(current => Count(checks, current.Lesson.Id, current.Change));
-        return changes.Count > 0 ? PublishAsync(key, checks) : Task.CompletedTask;
+        if (changes.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        return PublishAsync(key, checks);
     }
 
     private async Task PublishAsync(PlaybookKey key, OwnChecks checks)

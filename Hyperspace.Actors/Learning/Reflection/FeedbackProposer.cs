@@ -67,7 +67,13 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         foreach (var key in keys.Where(key => !busy.Contains(key)))
         {
             var progress = store.GetReflection(key);
-            if (NowMs >= progress.RetryMs && await PlanAsync(key, model, progress).ConfigureAwait(false) is { } request)
+            if (NowMs < progress.RetryMs)
+            {
+                continue;
+            }
+
+            var request = await PlanAsync(key, model, progress).ConfigureAwait(false);
+            if (request is not null)
             {
                 return request with
                 {
@@ -198,7 +204,12 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
             ];
         }
 
-        if (batches.Count == 0 || !await playbook.IsOpenAsync(key).ConfigureAwait(false))
+        if (batches.Count == 0)
+        {
+            return null;
+        }
+
+        if (!await playbook.IsOpenAsync(key).ConfigureAwait(false))
         {
             return null;
         }
@@ -206,9 +217,14 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         // After a fault, another caller's runs get their turn.
         var due = batches[progress.Faults % batches.Count].Take(FeedbackLimits.MaxBatchRuns).ToList();
         var loaded = Load(due);
-        var lessons = loaded.Count > 0 ? await playbook.ListAsync(loaded).ConfigureAwait(false) : [];
+        if (loaded.Count == 0)
+        {
+            return null;
+        }
+
+        var lessons = await playbook.ListAsync(loaded).ConfigureAwait(false);
         var isCheckable = lessons.Exists(lesson => lesson.Basis is { } basis && (due[0].IsReviewed || basis.RestsOnUsers));
-        if ((due[0].Reading == Reading.Acceptance && !isCheckable) || loaded.Count == 0)
+        if (due[0].Reading == Reading.Acceptance && !isCheckable)
         {
             return null;
         }

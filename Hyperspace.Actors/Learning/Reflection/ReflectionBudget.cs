@@ -39,7 +39,12 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
         lock (Gate)
         {
             var fits = tokens <= maxTokens - GetUsage(at).Tokens - (long)(maxTokens * remainingShare);
-            return fits ? AddAsync(tokens, at) : Task.FromResult<Refusal?>(new(ErrorCodes.RateLimited, SpentNotice));
+            if (!fits)
+            {
+                return Task.FromResult<Refusal?>(new(ErrorCodes.RateLimited, SpentNotice));
+            }
+
+            return AddAsync(tokens, at);
         }
     }
 

@@ -178,7 +178,8 @@ internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonPr
         Refusal? refusal = null;
         foreach (var lesson in lessons)
         {
-            refusal = (await AskAsync<ActorKeys.Tools, SellerLessons>(new SellerLessonCommands.Propose(lesson)).ConfigureAwait(false)).Refusal ?? refusal;
+            var proposed = await AskAsync<ActorKeys.Tools, SellerLessons>(new SellerLessonCommands.Propose(lesson)).ConfigureAwait(false);
+            refusal = proposed.Refusal ?? refusal;
         }
 
         return refusal;

@@ -119,9 +119,17 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
         {
             var copy = Records.Find(id);
             var isLive = copy is not null && (copy.ExpiresMs == 0 || copy.ExpiresMs > nowMs);
-            var refusal = isLive ? (await Records.PublishAsync(SignRetraction(copy!)).ConfigureAwait(false)).Refusal : null;
-            retracted.AddRange(refusal is null ? [id] : []);
-            first ??= refusal;
+            if (isLive)
+            {
+                var published = await Records.PublishAsync(SignRetraction(copy!)).ConfigureAwait(false);
+                if (published.IsRefused)
+                {
+                    first ??= published.Refusal;
+                    continue;
+                }
+            }
+
+            retracted.Add(id);
         }
 
         if (retracted.Count > 0)

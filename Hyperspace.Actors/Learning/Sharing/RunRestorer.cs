@@ -18,7 +18,12 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
     {
         var isShared = store.Find(RunKeys.GetLocator(id)) is { } run && store.HasCopy(run.Number);
         var isRetracted = isShared && records.FindBySlot(id).Any(record => record.Id != id && record.Author.ToString() == self);
-        return isRetracted ? store.EraseAsync(RunKeys.GetLocator(id)) : Task.CompletedTask;
+        if (!isRetracted)
+        {
+            return Task.CompletedTask;
+        }
+
+        return store.EraseAsync(RunKeys.GetLocator(id));
     }
 
     /// <summary>Gives a run the verdict that this peer published after the run's latest stored feedback, as after a restore.</summary>

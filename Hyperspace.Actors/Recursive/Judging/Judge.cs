@@ -33,7 +33,7 @@ internal sealed class Judge(TaskServices services)
             (JudgedWork.OfRun run, var score) => JudgeRunAsync(run, score, judgement.Scope),
             (JudgedWork.OfTask task, { } score) => JudgeTaskAsync(task, score),
             (JudgedWork.OfSession session, { } score) => JudgeSessionAsync(session.SessionId, score, judgement.Scope),
-            (JudgedWork.OfCall call, { } score) => RatePeersAsync(new(null, null, call.RequestId, ToRating(score))),
+            (JudgedWork.OfCall call, { } score) => RatePeersAsync(new(PeerId: null, SessionId: null, call.RequestId, ToRating(score))),
             (JudgedWork.OfPeer peer, { } score) => JudgePeerAsync(peer.PeerId, score, judgement.Scope),
             (JudgedWork.OfSearchResult result, { } score) => JudgeSearchResultAsync(result, score, judgement.Scope),
             _ => throw new ArgumentException("Only a run can be judged without a score.", nameof(judgement)),
@@ -65,12 +65,7 @@ internal sealed class Judge(TaskServices services)
     private async Task<Reply<JudgementApplied>> JudgeRunAsync(JudgedWork.OfRun run, double? score, ProjectScope scope)
     {
         var rating = new TaskEvents.Rated(RatedWork.Indirect, score, services.Time.GetUtcNow()) { RunId = run.RunId };
-        var (tasks, refusal) = run switch
-        {
-            { Task: { } task } => await RateTaskAsync(task.TaskId, rating with { Work = GetRatedWork(task), StepId = task.StepId }).ConfigureAwait(false),
-            { SessionId: { } session } => await RateSessionAsync(session, rating, run.RecordedAt, scope).ConfigureAwait(false),
-            _ => new RatedTasks([], null),
-        };
+        var (tasks, refusal) = await RateTasksOfRunAsync(run, rating, scope).ConfigureAwait(false);
         var judged = tasks.SelectMany(task => task.Judged).ToList();
         if (run.Calls is { } calls)
         {
@@ -90,8 +85,14 @@ internal sealed class Judge(TaskServices services)
         var rating = new TaskEvents.Rated(RatedWork.Indirect, score, services.Time.GetUtcNow());
         var (tasks, refusal) = await RateSessionAsync(session, rating, DateTimeOffset.MaxValue, scope).ConfigureAwait(false);
         var workers = tasks.SelectMany(task => task.Workers).Select(worker => worker.GetProvider()).Distinct();
-        return await SaveAsync(tasks.SelectMany(task => task.Judged), refusal).ConfigureAwait(false)
-            ?? await RatePeersAsync(new(null, session, null, ToRating(score)) { Workers = [.. workers] }).ConfigureAwait(false);
+        refusal = await SaveAsync(tasks.SelectMany(task => task.Judged), refusal).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        var rate = new ReputationCommands.Rate(PeerId: null, session, RequestId: null, ToRating(score)) { Workers = [.. workers] };
+        return await RatePeersAsync(rate).ConfigureAwait(false);
     }
 
     private async Task<Reply<JudgementApplied>> JudgePeerAsync(string peerId, double score, ProjectScope scope)
@@ -106,7 +107,14 @@ internal sealed class Judge(TaskServices services)
             // The rating of the peer is published itself.
             where !change.Audience.IsPublic
             select change;
-        return await SaveAsync([.. judged], null).ConfigureAwait(false) ?? await RatePeersAsync(new(peerId, null, null, ToRating(score))).ConfigureAwait(false);
+        var unsaved = await SaveAsync([.. judged], refusal: null).ConfigureAwait(false);
+        if (unsaved is not null)
+        {
+            return unsaved;
+        }
+
+        var rate = new ReputationCommands.Rate(peerId, SessionId: null, RequestId: null, ToRating(score));
+        return await RatePeersAsync(rate).ConfigureAwait(false);
     }
 
     private async Task<Reply<JudgementApplied>> JudgeSearchResultAsync(JudgedWork.OfSearchResult result, double score, ProjectScope scope)
@@ -117,7 +125,8 @@ internal sealed class Judge(TaskServices services)
         if (refusal is null && result.Id.Contains('/' + WorkerTags.TypePrefix, StringComparison.Ordinal))
         {
             await services.Outcomes.WaitAsync().ConfigureAwait(false);
-            refusal = await SaveAsync(CountVote(result.Id, score, vote.Value!.Sharing.Audience, scope), null).ConfigureAwait(false);
+            var judged = CountVote(result.Id, score, vote.Value!.Sharing.Audience, scope);
+            refusal = await SaveAsync(judged, refusal: null).ConfigureAwait(false);
         }
 
         return refusal is null ? new JudgementApplied(Vote: vote.Value) : refusal;
@@ -146,6 +155,22 @@ internal sealed class Judge(TaskServices services)
     {
         var rated = await services.AskAsync<ActorKeys.Reputation, PeersRated>(rate, Timeout).ConfigureAwait(false);
         return rated.IsRefused ? rated.Refusal : new JudgementApplied(rated.Value);
+    }
+
+    /// <summary>Rates the task that a run names, or else the tasks of the run's session.</summary>
+    private async Task<RatedTasks> RateTasksOfRunAsync(JudgedWork.OfRun run, TaskEvents.Rated rating, ProjectScope scope)
+    {
+        if (run.Task is { } task)
+        {
+            return await RateTaskAsync(task.TaskId, rating with { Work = GetRatedWork(task), StepId = task.StepId }).ConfigureAwait(false);
+        }
+
+        if (run.SessionId is { } session)
+        {
+            return await RateSessionAsync(session, rating, run.RecordedAt, scope).ConfigureAwait(false);
+        }
+
+        return new RatedTasks([], Refusal: null);
     }
 
     /// <summary>Rates the tasks that a session had completed at a time, newest first.</summary>
@@ -182,7 +207,7 @@ internal sealed class Judge(TaskServices services)
             return new([], isNamed || rated.Refusal.Code != ErrorCodes.NotFound ? rated.Refusal : null);
         }
 
-        var all = new RatedTasks([rated.Value], null);
+        var all = new RatedTasks([rated.Value], Refusal: null);
         foreach (var subtask in rated.Value.Subtasks)
         {
             var nested = await RateTaskAsync(subtask, rating with { StepId = null }, isNested: true).ConfigureAwait(false);
@@ -203,7 +228,12 @@ internal sealed class Judge(TaskServices services)
             services.Registry.Get<ActorKeys.Reputation>().Tell(sum, ActorRefs.NoSender);
         }
 
-        var unsaved = hasOutcomes ? await services.Outcomes.SaveAsync().ConfigureAwait(false) : null;
+        if (!hasOutcomes)
+        {
+            return refusal;
+        }
+
+        var unsaved = await services.Outcomes.SaveAsync().ConfigureAwait(false);
         return refusal ?? unsaved;
     }
 

@@ -98,9 +98,12 @@ internal sealed class AgentStepMethod(AgentBackend backend)
             return await RecordAsync(request, run, guidance);
         }
 
-        return guidance.Allowed && request is { Tools: { } tools, Lessons: not false }
-            ? await AdviseAsync(request, tools, guidance, cancellationToken)
-            : guidance;
+        if (guidance.Allowed && request is { Tools: { } tools, Lessons: not false })
+        {
+            return await AdviseAsync(request, tools, guidance, cancellationToken);
+        }
+
+        return guidance;
     }
 
     private async Task<Dto.AgentGuidance> CheckBudgetAsync(Dto.AgentUsage? usage, CancellationToken cancellationToken)

@@ -27,7 +27,7 @@ internal sealed class LessonMethods(
 {
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => request.ForBuyers ? sellers.AddAsync(request, ct) : AddAsync(request, ct)),
+            ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => AddAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.LessonsRate request, CancellationToken ct) =>
                 {
@@ -59,12 +59,21 @@ internal sealed class LessonMethods(
 
     private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
     {
+        if (request.ForBuyers)
+        {
+            return await sellers.AddAsync(request, cancellationToken);
+        }
+
         if (request.Convention)
         {
             RequestScope.Caller.RequirePerson();
         }
 
-        var old = request.Replaces is null ? null : await lessons.ResolveAsync(request.Replaces, cancellationToken);
+        LessonEntry? old = null;
+        if (request.Replaces is not null)
+        {
+            old = await lessons.ResolveAsync(request.Replaces, cancellationToken);
+        }
 
         // A correction describes the tools as they are now, so it does not inherit the old hashes.
         var toolIds = request.Tools is { Count: > 0 } ? request.Tools : old?.Lesson.Tools.Select(tool => tool.Id) ?? [];

@@ -199,11 +199,14 @@ internal sealed class LessonResults(
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .Skip(request.Offset)
             .Take(request.Limit);
-        return new Dto.LessonPage(
-            [.. page.Select(ToDetails)],
-            matches.Count,
-            request.IncludePublic ? await ListPublicAsync(request.TaskType, cancellationToken) : null
-        );
+        var details = page.Select(ToDetails).ToList();
+        IReadOnlyList<Dto.PublicBullet>? ofStrangers = null;
+        if (request.IncludePublic)
+        {
+            ofStrangers = await ListPublicAsync(request.TaskType, cancellationToken);
+        }
+
+        return new Dto.LessonPage(details, matches.Count, ofStrangers);
     }
 
     private async Task<IReadOnlyList<Dto.PublicBullet>> ListPublicAsync(string? taskType, CancellationToken cancellationToken)

@@ -65,13 +65,32 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
 
     private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, Math.Round(sample.Successes, 3));
 
-    private async Task<Dto.PlaybookOverview> GetStatusAsync(Dto.PlaybookList request, CancellationToken cancellationToken) =>
-        new(
-            request.Playbooks ? ApiResults.MapAll(await playbooks.ListAsync(actors.Scope, request.TaskType), ToApi) : [],
-            request.TaskTypes is { } search ? await taskTypes.ListAsync(search, request.TaskType, cancellationToken) : [],
-            request.Subscriptions ? await taskTypes.ListSubscriptionsAsync(request.TaskType) : [],
-            request.Days is { } days ? await stats.GetAsync(days, cancellationToken) : null
-        );
+    private async Task<Dto.PlaybookOverview> GetStatusAsync(Dto.PlaybookList request, CancellationToken cancellationToken)
+    {
+        var overview = new Dto.PlaybookOverview(Playbooks: [], TaskTypes: [], Subscriptions: [], Statistics: null);
+        if (request.Playbooks)
+        {
+            var reports = await playbooks.ListAsync(actors.Scope, request.TaskType);
+            overview = overview with { Playbooks = ApiResults.MapAll(reports, ToApi) };
+        }
+
+        if (request.TaskTypes is { } search)
+        {
+            overview = overview with { TaskTypes = await taskTypes.ListAsync(search, request.TaskType, cancellationToken) };
+        }
+
+        if (request.Subscriptions)
+        {
+            overview = overview with { Subscriptions = await taskTypes.ListSubscriptionsAsync(request.TaskType) };
+        }
+
+        if (request.Days is { } days)
+        {
+            overview = overview with { Statistics = await stats.GetAsync(days, cancellationToken) };
+        }
+
+        return overview;
+    }
 
     private async Task<Dto.CopiedPlaybook> CopyAsync(Dto.PlaybookCopy request, CancellationToken cancellationToken)
     {
@@ -87,10 +106,13 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
     private async Task<Dto.PlaybookStatus> FreezeAsync(Dto.PlaybookFreeze request)
     {
         // A rollback starts a new comparison, which ends a suspension.
-        var current = request.At is null ? [] : await playbooks.ListAsync(actors.Scope, request.TaskType);
-        if (current.Any(report => report.State.Holdout.Verdict == HoldoutVerdict.Harm))
+        if (request.At is not null)
         {
-            RequestScope.Caller.RequirePerson();
+            var current = await playbooks.ListAsync(actors.Scope, request.TaskType);
+            if (current.Any(report => report.State.Holdout.Verdict == HoldoutVerdict.Harm))
+            {
+                RequestScope.Caller.RequirePerson();
+            }
         }
 
         return await ControlAsync(new LessonCommands.Freeze(request.TaskType, request.At));

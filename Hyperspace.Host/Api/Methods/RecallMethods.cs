@@ -79,7 +79,12 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
                 break;
             }
 
-            var whole = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
+            TrajectoryView? whole = null;
+            if (hit.Entry is RunEntry entry)
+            {
+                whole = await ReadRunAsync(entry, cancellationToken);
+            }
+
             var run = whole is null ? null : Shorten(ExampleRules.Mask(whole, query));
             var text = whole is null ? hit.Text : ExampleRules.Mask(hit.Text, whole, query);
             var isDeletedRun = hit.Entry is RunEntry && run is null;

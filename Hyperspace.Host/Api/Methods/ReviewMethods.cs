@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
@@ -85,7 +86,12 @@ internal sealed class ReviewMethods(
     private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request, CancellationToken cancellationToken)
     {
         var isApproval = request.Decision == "approve";
-        var listed = isApproval ? await unapproved.ListAsync(includesCandidates: true, cancellationToken) : [];
+        List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)> listed = [];
+        if (isApproval)
+        {
+            listed = await unapproved.ListAsync(includesCandidates: true, cancellationToken);
+        }
+
         var outside = (
             from id in request.Ids.Distinct()
             let matches = listed.FindAll(item => item.Record.Id.StartsWith(id.Trim(), StringComparison.OrdinalIgnoreCase))
@@ -128,9 +134,16 @@ internal sealed class ReviewMethods(
 
         foreach (var targets in circles)
         {
-            var reply = isApproval
-                ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
-                : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
+            Reply<Publication> reply;
+            if (isApproval)
+            {
+                reply = await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>());
+            }
+            else
+            {
+                reply = await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
+            }
+
             if (reply.IsRefused)
             {
                 throw JsonRpcException.FromRefusal(reply.Refusal);

@@ -47,7 +47,12 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         }
 
         var (next, waiting) = await desk.FindNextAsync(reviewer, request.Skipped ?? []);
-        var run = ToApi(request.RunId is { } id ? await desk.FindAsync(id, reviewer) : next);
+        if (request.RunId is { } requestedId)
+        {
+            next = await desk.FindAsync(requestedId, reviewer);
+        }
+
+        var run = ToApi(next);
         List<Dto.TurnCalls> earlier = [];
         foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
         {
@@ -119,7 +124,8 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         if (request.Text is not { } text)
         {
             await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(old.TaskType, old.Id), null, cancellationToken, PersonScope);
-            return ToApi(await FindLessonAsync(old.Id, cancellationToken) ?? old);
+            var rejected = await FindLessonAsync(old.Id, cancellationToken);
+            return ToApi(rejected ?? old);
         }
 
         // As a convention, the text reaches no other task type and no coding agent's hook.

@@ -1,9 +1,11 @@
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -136,11 +138,17 @@ internal sealed class RunMethods(
 
         if (request.Id is { } id)
         {
-            return await runs.FindAsync(ParseRunId(id), Reader) is { } run ? [ToApi(run)] : [];
+            var run = await runs.FindAsync(ParseRunId(id), Reader);
+            return run is null ? [] : [ToApi(run)];
         }
 
         var scope = actors.Scope;
-        var lesson = request.Lesson is null ? null : await lessons.ResolveAsync(request.Lesson, cancellationToken);
+        LessonEntry? lesson = null;
+        if (request.Lesson is not null)
+        {
+            lesson = await lessons.ResolveAsync(request.Lesson, cancellationToken);
+        }
+
         var filter = new RunFilter(
             request.TaskType ?? (lesson is { Lesson.IsGenerated: true } ? lesson.TaskType : null),
             request.Verdict,
@@ -171,16 +179,15 @@ internal sealed class RunMethods(
     {
         var reach = RequestScope.Caller.IsOwner ? actors.Scope with { Kind = ScopeKind.All } : actors.Scope;
         var scope = request.TaskType is { } taskType ? reach with { TaskTypes = [taskType] } : reach;
-        var reply = request switch
-        {
-            { User: null, Id: { } id } => await eraser.EraseRunAsync(ParseRunId(id), scope),
-            { User: { } user, Id: null } => await eraser.EraseAsync(user, scope),
-            _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
-        };
+        var reply = await EraseRunOrUserAsync(request, scope);
         var erased = ApiResults.Require(reply);
-        if (erased.Runs == 0 && await runs.FindAsync(request.User!, Reader) is not null)
+        if (erased.Runs == 0)
         {
-            throw JsonRpcException.BadParams("No run was erased, because this ID names a run and not a user. Pass it as 'id'.");
+            var run = await runs.FindAsync(request.User!, Reader);
+            if (run is not null)
+            {
+                throw JsonRpcException.BadParams("No run was erased, because this ID names a run and not a user. Pass it as 'id'.");
+            }
         }
 
         var isHeld = erased
@@ -189,6 +196,21 @@ internal sealed class RunMethods(
         var circles = ApiResults.MapAll(erased.Circles, directory.GetAudienceName);
         var mayBeAmbiguous = request.User is not null && scope.TaskTypes is null;
         return new(erased.Runs, circles, erased.IsWaiting, [.. isHeld[true]], [.. DescribeLeft(erased, [.. isHeld[false]], mayBeAmbiguous)]);
+    }
+
+    private Task<Reply<RunsErased>> EraseRunOrUserAsync(Dto.RunsErase request, ProjectScope scope)
+    {
+        if (request is { User: null, Id: { } id })
+        {
+            return eraser.EraseRunAsync(ParseRunId(id), scope);
+        }
+
+        if (request is { User: { } user, Id: null })
+        {
+            return eraser.EraseAsync(user, scope);
+        }
+
+        throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'.");
     }
 
     private static IEnumerable<string> DescribeLeft(RunsErased erased, List<string> keptLessons, bool mayBeAmbiguous)

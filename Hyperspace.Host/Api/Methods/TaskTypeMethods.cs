@@ -64,9 +64,17 @@ internal sealed class TaskTypeMethods(
     }
 
     /// <summary>Returns whether a task type has lessons or runs in any circle or project.</summary>
-    public async Task<bool> HasDataAsync(string taskType, CancellationToken cancellationToken) =>
-        (await inventory.GetTaskTypesAsync(ProjectScope.Unrestricted, cancellationToken)).GetValueOrDefault(taskType)
-        || (await runs.ListTaskTypesAsync(new(ProjectScope.Unrestricted, IsReviewer: true))).Contains(taskType);
+    public async Task<bool> HasDataAsync(string taskType, CancellationToken cancellationToken)
+    {
+        var isVisibleByType = await inventory.GetTaskTypesAsync(ProjectScope.Unrestricted, cancellationToken);
+        if (isVisibleByType.GetValueOrDefault(taskType))
+        {
+            return true;
+        }
+
+        var withRuns = await runs.ListTaskTypesAsync(new(ProjectScope.Unrestricted, IsReviewer: true));
+        return withRuns.Contains(taskType);
+    }
 
     /// <summary>Lists the subscriptions to publishers, of one task type or of all.</summary>
     public async Task<IReadOnlyList<Dto.LessonSubscription>> ListSubscriptionsAsync(string? taskType) =>
@@ -90,11 +98,29 @@ internal sealed class TaskTypeMethods(
             await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(new TrajectoryCommands.Follow(request.TaskType), cancellationToken: cancellationToken);
         }
 
-        if (playbook is not null && await (request.Undo ? subscriptions.RemoveAsync(playbook) : subscriptions.AddAsync(playbook)) is { } refusal)
+        if (playbook is not null)
         {
-            throw JsonRpcException.FromRefusal(refusal);
+            await ChangeSubscriptionAsync(playbook, request.Undo);
         }
 
         return new(request.TaskType, await ListSubscriptionsAsync(request.TaskType));
+    }
+
+    private async Task ChangeSubscriptionAsync(PublishedPlaybook playbook, bool unsubscribes)
+    {
+        Refusal? refusal;
+        if (unsubscribes)
+        {
+            refusal = await subscriptions.RemoveAsync(playbook);
+        }
+        else
+        {
+            refusal = await subscriptions.AddAsync(playbook);
+        }
+
+        if (refusal is not null)
+        {
+            throw JsonRpcException.FromRefusal(refusal);
+        }
     }
 }
