@@ -70,9 +70,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return denied;
         }
 
-        if (!step.IsPinned && !await DelayAsync(messages.GetResumeDelay(state), cancellationToken).ConfigureAwait(false))
+        if (!step.IsPinned)
         {
-            return CallQueue.Canceled;
+            var resumeDelay = messages.GetResumeDelay(state);
+            if (!await DelayAsync(resumeDelay, cancellationToken).ConfigureAwait(false))
+            {
+                return CallQueue.Canceled;
+            }
         }
 
         var query = new WorkerQuery(step, state.Begun.Request.ForStep(step.Step), GetCostLimit(state, step), route.Excluded)
@@ -84,29 +88,42 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             OwnBudgetMicro = Math.Max(GetOwnBudget(state, step), GetAskingPrice(step)),
         };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
-        if (step.IsPinned && (route.Excluded.Contains(pinned) || await HasNamedToolFailedAsync(state, step, cancellationToken).ConfigureAwait(false)))
+        if (await HasPinnedWorkerFailedAsync(state, route, pinned, cancellationToken).ConfigureAwait(false))
         {
             var cause = (step.Error is { Code: ErrorCodes.ToolFailed } ? step.Error.Message : step.Error?.ToErrorText()) ?? "The tool is unreachable.";
             return new Refusal(ErrorCodes.ToolFailed, step.Question is null ? cause : $"The worker declined the answer. {cause}");
         }
 
-        var waiting = step.IsPinned
-            ? workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken)
-            : SelectAsync(state, query, onWaiting, cancellationToken);
-        var turn = await waiting.ConfigureAwait(false);
+        Reply<QueueTurn> turn;
+        if (step.IsPinned)
+        {
+            turn = await workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken).ConfigureAwait(false);
+        }
+        else
+        {
+            turn = await SelectAsync(state, query, onWaiting, cancellationToken).ConfigureAwait(false);
+        }
+
         if (turn.Value?.Provider is WorkerCandidate selected && messages.TryClaim(state, step, selected.Tool.Id, cancellationToken) is { } firstTurn)
         {
             turn.Value.Dispose();
             onWaiting(new("waiting for the conversation's first answer"));
             await firstTurn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return cancellationToken.IsCancellationRequested
-                ? CallQueue.Canceled
-                : await RouteAsync(state, route with { Delay = default }, onWaiting, cancellationToken).ConfigureAwait(false);
+            if (cancellationToken.IsCancellationRequested)
+            {
+                return CallQueue.Canceled;
+            }
+
+            return await RouteAsync(state, route with { Delay = default }, onWaiting, cancellationToken).ConfigureAwait(false);
         }
 
-        return turn.IsRefused
-            ? turn.Refusal
-            : Assign(state, step, turn.Value, await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false));
+        if (turn.IsRefused)
+        {
+            return turn.Refusal;
+        }
+
+        var named = await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false);
+        return Assign(state, step, turn.Value, named);
     }
 
     /// <summary>
@@ -138,24 +155,25 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var peer = PeerId.Parse(turn.Value.Provider.Target.Peer);
-        if (
-            turn.Value.IsGranted
-            || peer == network.LocalPeerId
-            || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
-        )
+        var needsHeartbeat = !turn.Value.IsGranted && peer != network.LocalPeerId;
+        if (needsHeartbeat)
         {
-            var assigned = await AssignIfPayableAsync(state, search.Step, turn.Value).ConfigureAwait(false);
-            if (assigned.Value?.Route.Worker is { } other && messages.TryClaim(state, search.Step, other, cancellationToken) is not null)
+            var isAlive = await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
+            if (!isAlive)
             {
-                turn.Value.Dispose();
-                return new Refusal(ErrorCodes.Conflict, "Another worker has the conversation.");
+                turn.Value.End(TurnOutcome.Absent);
+                return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
             }
-
-            return assigned;
         }
 
-        turn.Value.End(TurnOutcome.Absent);
-        return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
+        var assigned = await AssignIfPayableAsync(state, search.Step, turn.Value).ConfigureAwait(false);
+        if (assigned.Value?.Route.Worker is { } other && messages.TryClaim(state, search.Step, other, cancellationToken) is not null)
+        {
+            turn.Value.Dispose();
+            return new Refusal(ErrorCodes.Conflict, "Another worker has the conversation.");
+        }
+
+        return assigned;
     }
 
     /// <summary>Waits until a stranger's step is slow, another worker is idle and the budget covers both. Returns null if the attempt ends first.</summary>
@@ -167,16 +185,31 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var worker = step.Worker!.Value;
         var begun = state.Begun;
         var started = services.Time.GetTimestamp();
-        var isStranger = IsStranger(worker);
-        for (var delay = QueueLimits.MinLateAge; isStranger && await DelayAsync(delay, cancellationToken).ConfigureAwait(false); )
+        if (!IsStranger(worker))
+        {
+            return null;
+        }
+
+        var delay = QueueLimits.MinLateAge;
+        while (await DelayAsync(delay, cancellationToken).ConfigureAwait(false))
         {
             var age = services.Time.GetElapsedTime(started);
             delay = age / AgeToCheckIntervalRatio;
             var query = new WorkerQuery(step, begun.Request.ForStep(step.Step), GetCostLimit(state, step), step.FailedWorkers.Add(worker)) { IsBackup = true };
-            var entered = await workers.IsSlowAsync(begun, step, age).ConfigureAwait(false)
-                ? await workers.WaitAsync(begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false)
-                : default;
-            if (entered.Value is { } turn && await AssignIfPayableAsync(state, step, turn, isBackup: true).ConfigureAwait(false) is { Value: { } backup })
+            var isSlow = await workers.IsSlowAsync(begun, step, age).ConfigureAwait(false);
+            if (!isSlow)
+            {
+                continue;
+            }
+
+            var entered = await workers.WaitAsync(begun.Id, query, onWaiting: _ => { }, cancellationToken).ConfigureAwait(false);
+            if (entered.Value is not { } turn)
+            {
+                continue;
+            }
+
+            var assigned = await AssignIfPayableAsync(state, step, turn, isBackup: true).ConfigureAwait(false);
+            if (assigned.Value is { } backup)
             {
                 return backup;
             }
@@ -190,10 +223,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         var (call, delay) = end;
         await Task.Delay(delay, services.Time, cancellationToken).ConfigureAwait(false);
-        if (
-            await EndCallAsync(state, call, call.Worker!.Value).ConfigureAwait(false) is { Refusal: { } lost }
-            && StepRetryPolicy.ClassifyError(lost.Code) is null
-        )
+        var ended = await EndCallAsync(state, call, call.Worker!.Value).ConfigureAwait(false);
+        if (ended.Refusal is { } lost && StepRetryPolicy.ClassifyError(lost.Code) is null)
         {
             await AbandonAsync(state, new TaskEffects.Abandon(call.Step.Id, call.Attempt, call.Worker.Value), cancellationToken).ConfigureAwait(false);
         }
@@ -336,7 +367,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
-        using var held = turn ?? await workers.ResumeAsync(worker).ConfigureAwait(false);
+        if (turn is null)
+        {
+            turn = await workers.ResumeAsync(worker).ConfigureAwait(false);
+        }
+
+        using var held = turn;
         var carried = await messages.SelectLessonsAsync(state, step, worker, selected?.Definition).ConfigureAwait(false);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, timeout)
         {
@@ -355,7 +391,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
             .ConfigureAwait(false);
         var excused = StepRetryPolicy.ExcuseRestart(reply, step, isLocal: GetRemotePeer(worker) is null);
-        reply = excused.Refusal != reply.Refusal && await HasAgentAsync(state, step, worker).ConfigureAwait(false) ? excused : reply;
+        if (excused.Refusal != reply.Refusal)
+        {
+            var hasAgent = await HasAgentAsync(state, step, worker).ConfigureAwait(false);
+            reply = hasAgent ? excused : reply;
+        }
+
         var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step, IsStranger(worker));
         var report = StepRetryPolicy.GetReport(reply, outcome, isOver: attempt.IsCancellationRequested);
 
@@ -396,7 +437,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var remaining = ToTimeout(state.GetRemainingTime(services.Time.GetUtcNow()));
         var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
         Amount? budget = step.Step.Budget is null ? null : GetCostLimit(state, step);
-        var request = new TaskRequest(step.Input!, null, plan, state.SessionId, budget, timeout)
+        var request = new TaskRequest(step.Input!, TaskType: null, plan, state.SessionId, budget, timeout)
         {
             HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
@@ -427,12 +468,21 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var ended = await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
-        return await messages.HoldAsync(state, ended.Value?.Output).ConfigureAwait(false) ?? ended;
+        var unheld = await messages.HoldAsync(state, ended.Value?.Output).ConfigureAwait(false);
+        return unheld ?? ended;
     }
 
     /// <inheritdoc cref="HandlerTasks.IsAbandoned"/>
-    public async Task<bool> IsAbandonedAsync(TaskState state) =>
-        !state.Handlers.IsEmpty && HandlerTasks.IsAbandoned(await Task.WhenAll(state.Handlers.Select(services.GetHandlerStatusAsync)).ConfigureAwait(false));
+    public async Task<bool> IsAbandonedAsync(TaskState state)
+    {
+        if (state.Handlers.IsEmpty)
+        {
+            return false;
+        }
+
+        var statuses = await Task.WhenAll(state.Handlers.Select(services.GetHandlerStatusAsync)).ConfigureAwait(false);
+        return HandlerTasks.IsAbandoned(statuses);
+    }
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
     public Task<Reply<TaskView>> ForwardAsync(TaskCommands.Answer answer) => services.AskAsync<ActorKeys.Tasks, TaskView>(answer, GracePeriod);
@@ -470,26 +520,62 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
     }
 
-    // A named agent is retried like a selected one. Any other named tool may have side effects, and gets one attempt.
-    private async ValueTask<bool> HasNamedToolFailedAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
-        step is { Question: null, Failures: > 0 } && !await NamesAgentAsync(state, step, cancellationToken).ConfigureAwait(false);
+    private async ValueTask<bool> HasPinnedWorkerFailedAsync(TaskState state, TaskEffects.Route route, ToolId pinned, CancellationToken cancellationToken)
+    {
+        var step = route.Step;
+        if (!step.IsPinned)
+        {
+            return false;
+        }
 
-    private async ValueTask<bool> NamesAgentAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
-        (await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false))?.Capabilities.Contains(WorkerTags.Agent) == true;
+        if (route.Excluded.Contains(pinned))
+        {
+            return true;
+        }
 
-    private async ValueTask<bool> HasAgentAsync(TaskState state, StepState step, ToolId worker) =>
-        IsAgent(worker) || step.Step.Kind == StepKind.TaskType || await NamesAgentAsync(state, step, CancellationToken.None).ConfigureAwait(false);
+        var retriesNamedTool = step is { Question: null, Failures: > 0 };
+        if (!retriesNamedTool)
+        {
+            return false;
+        }
+
+        // A named agent is retried like a selected one. Any other named tool may have side effects, and gets one attempt.
+        return !await NamesAgentAsync(state, step, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async ValueTask<bool> NamesAgentAsync(TaskState state, StepState step, CancellationToken cancellationToken)
+    {
+        var named = await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false);
+        return named is not null && named.Capabilities.Contains(WorkerTags.Agent);
+    }
+
+    private async ValueTask<bool> HasAgentAsync(TaskState state, StepState step, ToolId worker)
+    {
+        if (IsAgent(worker) || step.Step.Kind == StepKind.TaskType)
+        {
+            return true;
+        }
+
+        return await NamesAgentAsync(state, step, CancellationToken.None).ConfigureAwait(false);
+    }
 
     // The lost worker keeps its step if it responds again before another worker has a slot.
     private async Task<Reply<QueueTurn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)
     {
         // The turn uses this source after the method has returned. The attempt's own source releases it.
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var waiting = workers.WaitAsync(task, query, _ => { }, stop.Token);
+        var waiting = workers.WaitAsync(task, query, onWaiting: _ => { }, stop.Token);
         while (!waiting.IsCompleted)
         {
             var heartbeat = network.Heartbeats.IsAliveAsync(GetRemotePeer(query.Step.Worker!.Value)!, TimeSpan.Zero, CancellationToken.None);
-            if (await Task.WhenAny(waiting, heartbeat).ConfigureAwait(false) == heartbeat && await heartbeat.ConfigureAwait(false))
+            var first = await Task.WhenAny(waiting, heartbeat).ConfigureAwait(false);
+            if (first != heartbeat)
+            {
+                continue;
+            }
+
+            var isBack = await heartbeat.ConfigureAwait(false);
+            if (isBack)
             {
                 await stop.CancelAsync().ConfigureAwait(false);
                 return CallQueue.Canceled;
@@ -506,10 +592,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         while (true)
         {
             var turn = await workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken).ConfigureAwait(false);
-            if (
-                turn.Value?.Provider is not WorkerCandidate { IsExpensive: true, Tool: var tool }
-                || await CanPayAsync(state, step, tool, yieldsToWaiting: true).ConfigureAwait(false)
-            )
+            if (turn.Value?.Provider is not WorkerCandidate { IsExpensive: true, Tool: var tool })
+            {
+                return turn;
+            }
+
+            if (await CanPayAsync(state, step, tool, yieldsToWaiting: true).ConfigureAwait(false))
             {
                 return turn;
             }
@@ -522,16 +610,31 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     // Other tasks may have used the budget on which this task draws.
     private async Task<bool> CanPayAsync(TaskState state, StepState step, DiscoveredTool tool, bool yieldsToWaiting)
     {
-        var required = yieldsToWaiting ? await GetClaimsAsync(state, step, tool).ConfigureAwait(false) : [(state.SessionId, tool.Definition.Price)];
-        return required is not null && await AreCoveredAsync(required, tool).ConfigureAwait(false);
+        if (!yieldsToWaiting)
+        {
+            return await AreCoveredAsync([(state.SessionId, tool.Definition.Price)], tool).ConfigureAwait(false);
+        }
+
+        var required = await GetClaimsAsync(state, step, tool).ConfigureAwait(false);
+        if (required is null)
+        {
+            return false;
+        }
+
+        return await AreCoveredAsync(required, tool).ConfigureAwait(false);
     }
 
     // The line of a session's single tasks outlives its first task, whose account then has no budget.
     private async Task<bool> CanPayLineAsync(TaskState first, StepState step, DiscoveredTool tool)
     {
         var required = await GetClaimsAsync(first, step, tool).ConfigureAwait(false);
-        required?.RemoveAll(claim => claim.Session == first.SessionId && first.Begun.Request.Plan is null);
-        return required is not null && await AreCoveredAsync(required, tool).ConfigureAwait(false);
+        if (required is null)
+        {
+            return false;
+        }
+
+        required.RemoveAll(claim => claim.Session == first.SessionId && first.Begun.Request.Plan is null);
+        return await AreCoveredAsync(required, tool).ConfigureAwait(false);
     }
 
     private async Task<List<(SessionId Session, Amount Amount)>?> GetClaimsAsync(TaskState state, StepState step, DiscoveredTool tool)
@@ -560,7 +663,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (turn.Provider is WorkerCandidate { Tool.Definition.Price: { IsZero: false } price } worker)
         {
             var exceedsStepBudget = isBackup && step.Step.Budget?.MicroUnits < step.PriceMicro + price.MicroUnits;
-            if (exceedsStepBudget || !await CanPayAsync(state, step, worker.Tool, yieldsToWaiting: isBackup || worker.IsExpensive).ConfigureAwait(false))
+            var canPay = false;
+            if (!exceedsStepBudget)
+            {
+                canPay = await CanPayAsync(state, step, worker.Tool, yieldsToWaiting: isBackup || worker.IsExpensive).ConfigureAwait(false);
+            }
+
+            if (!canPay)
             {
                 turn.Dispose();
                 return new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");

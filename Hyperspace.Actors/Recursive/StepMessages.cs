@@ -42,7 +42,11 @@ internal sealed class StepMessages(InvocationServices services, FileStore files,
             return null;
         }
 
-        selected ??= await FindAsync(state, step, worker, CancellationToken.None).ConfigureAwait(false);
+        if (selected is null)
+        {
+            selected = await FindAsync(state, step, worker, CancellationToken.None).ConfigureAwait(false);
+        }
+
         var isAgent =
             selected is not null
             && (selected.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || selected.Capabilities.Contains(WorkerTags.A2a));
@@ -102,8 +106,13 @@ internal sealed class StepMessages(InvocationServices services, FileStore files,
             reply = await FileBlocks.StoreAsync(files, result, TaskFiles.GetHolder(state.Begun.Id)).ConfigureAwait(false);
         }
 
-        var failure = reply.Refusal ?? await HoldAsync(state, reply.Value!.Structured).ConfigureAwait(false);
-        return failure is null ? reply : failure with { Code = ErrorCodes.JournalFailed };
+        if (reply.IsRefused)
+        {
+            return reply.Refusal with { Code = ErrorCodes.JournalFailed };
+        }
+
+        var unheld = await HoldAsync(state, reply.Value.Structured).ConfigureAwait(false);
+        return unheld is null ? reply : unheld with { Code = ErrorCodes.JournalFailed };
     }
 
     /// <summary>Keeps the files of an output as long as the task. Returns a refusal if the storage fails.</summary>
@@ -122,8 +131,12 @@ internal sealed class StepMessages(InvocationServices services, FileStore files,
         }
 
         var scope = state.Begun.Request.ForStep(step.Step).Scope;
-        return provider == services.Catalog.Self
-            ? services.Catalog.FindForLocalCall(name)?.Definition
-            : (await services.GetCapabilityRecordAsync(provider, name, scope, cancellationToken).ConfigureAwait(false))?.Find(name);
+        if (provider == services.Catalog.Self)
+        {
+            return services.Catalog.FindForLocalCall(name)?.Definition;
+        }
+
+        var record = await services.GetCapabilityRecordAsync(provider, name, scope, cancellationToken).ConfigureAwait(false);
+        return record?.Find(name);
     }
 }

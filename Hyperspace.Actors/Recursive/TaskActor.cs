@@ -398,7 +398,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         var listed = _services.AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
         var funded = _budget.FundAsync(task);
         await Task.WhenAll(listed, funded).ConfigureAwait(false);
-        return (await listed.ConfigureAwait(false)).Refusal ?? await funded.ConfigureAwait(false);
+        var listing = await listed.ConfigureAwait(false);
+        var unfunded = await funded.ConfigureAwait(false);
+        return listing.Refusal ?? unfunded;
     }
 
     private void Settle(TaskState state)

@@ -76,9 +76,19 @@ internal sealed class TaskBudget(TaskServices services)
     /// <summary>Opens the task's account. Returns null on success, or the refusal.</summary>
     public async Task<Refusal?> FundAsync(TaskState task)
     {
-        var held =
-            !task.Begun.HasAccount && CreateHold(task.Begun) is { } hold ? await services.AskSessionAsync<Reserved>(hold).ConfigureAwait(false) : default;
-        return held.Refusal ?? (await services.AskSessionAsync<SessionView>(CreateBeginCommand(task.Begun, task.SubtaskLineage)).ConfigureAwait(false)).Refusal;
+        // The budget is reserved first, so that a refused task opens nothing. An account's own command includes the hold.
+        if (!task.Begun.HasAccount && CreateHold(task.Begun) is { } hold)
+        {
+            var held = await services.AskSessionAsync<Reserved>(hold).ConfigureAwait(false);
+            if (held.IsRefused)
+            {
+                return held.Refusal;
+            }
+        }
+
+        var begin = CreateBeginCommand(task.Begun, task.SubtaskLineage);
+        var opened = await services.AskSessionAsync<SessionView>(begin).ConfigureAwait(false);
+        return opened.Refusal;
     }
 
     /// <summary>

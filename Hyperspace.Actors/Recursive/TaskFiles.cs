@@ -16,12 +16,26 @@ public static class TaskFiles
     public static async ValueTask<Refusal?> AdmitAsync(this FileStore store, TaskId id, TaskRequest task, ProjectScope scope, IEnumerable<string?> values)
     {
         var files = values.SelectMany(FileRef.FindAll).Distinct().ToList();
-        return store.Validate(files, scope) ?? await store.HoldAsync(id, task, files).ConfigureAwait(false);
+
+        // The check comes first, because holding a file also grants it to the task's caller.
+        if (store.Validate(files, scope) is { } denied)
+        {
+            return denied;
+        }
+
+        return await store.HoldAsync(id, task, files).ConfigureAwait(false);
     }
 
     /// <summary>Keeps files as long as a task, for its caller and its steps.</summary>
-    internal static ValueTask<Refusal?> HoldAsync(this FileStore store, TaskId id, TaskRequest task, IReadOnlyList<FileRef> files) =>
-        files.Count == 0 ? default : store.GrantAsync(files, [GetHolder(id), .. ListScopes(task).Select(FileHolder.For).Distinct()]);
+    internal static ValueTask<Refusal?> HoldAsync(this FileStore store, TaskId id, TaskRequest task, IReadOnlyList<FileRef> files)
+    {
+        if (files.Count == 0)
+        {
+            return default;
+        }
+
+        return store.GrantAsync(files, [GetHolder(id), .. ListScopes(task).Select(FileHolder.For).Distinct()]);
+    }
 
     internal static FileHolder GetHolder(TaskId id) => FileHolder.Entity(TaskActor.GetPersistenceId(id.Value));
 

@@ -69,7 +69,12 @@ internal sealed record TaskServices(
     {
         var query = Truncation.ToBytes(text.Trim(), MatrixRecords.MaxQueryLength);
         var search = new MatrixCommands.Search(query, [], MatrixValidation.MaxLimit) { Among = [.. capabilityIds], Scope = scope };
-        return query.Length == 0 ? new MatrixHits([]) : await AskUntilAnsweredAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
+        if (query.Length == 0)
+        {
+            return new MatrixHits([]);
+        }
+
+        return await AskUntilAnsweredAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
     }
 
     /// <summary>Returns the status of the handler that works in a session. A handler whose status is unavailable counts as running.</summary>

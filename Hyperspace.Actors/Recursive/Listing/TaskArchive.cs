@@ -59,12 +59,17 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
         });
 
     /// <summary>Deletes a task's row, and returns its position, or null if there was none.</summary>
-    public async Task<long?> RemoveAsync(TaskId id) =>
-        Exists
-            ? await _database
-                .WriteAsync(file => file.Query("DELETE FROM tasks WHERE id = $0 RETURNING position", row => (long?)row.GetInt64(0), id.Value).FirstOrDefault())
-                .ConfigureAwait(false)
-            : null;
+    public async Task<long?> RemoveAsync(TaskId id)
+    {
+        if (!Exists)
+        {
+            return null;
+        }
+
+        return await _database
+            .WriteAsync(file => file.Query("DELETE FROM tasks WHERE id = $0 RETURNING position", row => (long?)row.GetInt64(0), id.Value).FirstOrDefault())
+            .ConfigureAwait(false);
+    }
 
     /// <summary>Returns a task's position, or null.</summary>
     public long? FindPosition(TaskId id) => Query("id = $0", id.Value).FirstOrDefault()?.Position;

@@ -118,7 +118,12 @@ internal sealed class TaskNetwork(
     {
         var peer = PeerId.Parse(worker.GetProvider());
         var cancel = new TaskCancel { Tool = worker.GetName(), QuestionId = questionId };
-        return peer == LocalPeerId ? DismissLocalAsync(peer, cancel) : SendAsync(peer, RpcMethods.TaskCancel, cancel);
+        if (peer == LocalPeerId)
+        {
+            return DismissLocalAsync(peer, cancel);
+        }
+
+        return SendAsync(peer, RpcMethods.TaskCancel, cancel);
     }
 
     /// <summary>Notifies a lost worker that it was replaced. Retries with backoff for about an hour.</summary>
@@ -160,7 +165,12 @@ internal sealed class TaskNetwork(
     {
         var tool = seller.Catalog.State.Tools.GetValueOrDefault(request.Tool);
         var isOffered = tool is not null && (caller == LocalPeerId || seller.Offers(tool.Definition.Audience, caller));
-        return isOffered ? seller.Catalog.DismissAsync(request.Tool, request.QuestionId) : Task.CompletedTask;
+        if (!isOffered)
+        {
+            return Task.CompletedTask;
+        }
+
+        return seller.Catalog.DismissAsync(request.Tool, request.QuestionId);
     }
 
     private bool TryCountOffer(string taskType)

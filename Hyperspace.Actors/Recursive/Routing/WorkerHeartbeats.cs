@@ -89,19 +89,33 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
             {
                 var slice = Task.Delay(GetTimeout(getRoundTrip(worker), age) / Slices, time, stop.Token);
                 var completed = await Task.WhenAny(heartbeat, slice).ConfigureAwait(false);
-                if (completed == heartbeat && await heartbeat.ConfigureAwait(false))
+                if (completed == heartbeat)
                 {
-                    return true;
+                    var hasResponded = await heartbeat.ConfigureAwait(false);
+                    if (hasResponded)
+                    {
+                        return true;
+                    }
                 }
 
+                // The slice runs out before a retry, so that a heartbeat that fails immediately does not use up all slices.
                 await slice.ConfigureAwait(false);
-                if (heartbeat.IsCompleted && !await heartbeat.ConfigureAwait(false))
+                if (heartbeat.IsCompleted)
                 {
-                    heartbeat = SendAsync(worker, stop.Token);
+                    var hasResponded = await heartbeat.ConfigureAwait(false);
+                    if (!hasResponded)
+                    {
+                        heartbeat = SendAsync(worker, stop.Token);
+                    }
                 }
             }
 
-            return heartbeat.IsCompleted && await heartbeat.ConfigureAwait(false);
+            if (!heartbeat.IsCompleted)
+            {
+                return false;
+            }
+
+            return await heartbeat.ConfigureAwait(false);
         }
         finally
         {
@@ -133,7 +147,12 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
         }
 
         await ((Task)shared).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !shared.IsCanceled && await shared.ConfigureAwait(false);
+        if (shared.IsCanceled)
+        {
+            return false;
+        }
+
+        return await shared.ConfigureAwait(false);
     }
 
     private async Task<bool> SendAsync(PeerId worker, CancellationToken cancellationToken)

@@ -156,9 +156,13 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             return allowed.Count == 0 || _hasFoundWorkers ? new List<QueueCandidate>() : ExplainUnusable(allowed);
         }
 
-        if (IsUntyped && _kind is null && await ChooseKindAsync(usable).ConfigureAwait(false) is { } onlyStrangers)
+        if (IsUntyped && _kind is null)
         {
-            return _hasFoundWorkers ? new List<QueueCandidate>() : onlyStrangers;
+            var onlyStrangers = await ChooseKindAsync(usable).ConfigureAwait(false);
+            if (onlyStrangers is not null)
+            {
+                return _hasFoundWorkers ? new List<QueueCandidate>() : onlyStrangers;
+            }
         }
 
         _hasFoundWorkers = true;
@@ -178,8 +182,16 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     }
 
     /// <summary>Returns the error for a step that has found no worker.</summary>
-    public async Task<Refusal> ExplainNoWorkerAsync() =>
-        IsUntyped && HasOnlyStrangers ? (await CompareAsync([.. _listed]).ConfigureAwait(false)).ExplainOnlyStrangers() : ExplainNoWorker();
+    public async Task<Refusal> ExplainNoWorkerAsync()
+    {
+        if (IsUntyped && HasOnlyStrangers)
+        {
+            var fit = await CompareAsync([.. _listed]).ConfigureAwait(false);
+            return fit.ExplainOnlyStrangers();
+        }
+
+        return ExplainNoWorker();
+    }
 
     private Refusal ExplainNoWorker() =>
         new(
@@ -213,9 +225,16 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     {
         var waited = services.Time.GetElapsedTime(query.ReadyAt);
         var hasWaited = waited >= QueueLimits.MinLateAge;
-        var refusedPrice = isRepeat && await IsRefusalOutdatedAsync(usable).ConfigureAwait(false) ? null : query.RefusedPrice;
+        var refusedPrice = query.RefusedPrice;
+        if (isRepeat)
+        {
+            var isOutdated = await IsRefusalOutdatedAsync(usable).ConfigureAwait(false);
+            refusedPrice = isOutdated ? null : refusedPrice;
+        }
+
         var terms = new SelectionTerms(_approvedPriceMicro!.Value, hasWaited, query.IsBackup, refusedPrice?.MicroUnits) { Interrupted = Interrupted };
-        var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
+        var records = await GatherAsync(usable).ConfigureAwait(false);
+        var selected = WorkerSelection.Select(records, terms);
         HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
         PricedOut = FindPricedOut(IsUntyped ? usable : allowed, selected.Select(worker => worker.Tool));
         if (HasOnlyOverpriced && query.Excluded.Count > 0)
@@ -237,7 +256,12 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private async Task<bool> IsRefusalOutdatedAsync(List<DiscoveredTool> usable)
     {
         var cheapest = usable.Where(tool => IsTrusted(tool) && GetPrice(tool) >= query.RefusedPrice?.MicroUnits).MinBy(GetPrice);
-        return cheapest is not null && await query.CanPayAsync!(cheapest).ConfigureAwait(false);
+        if (cheapest is null)
+        {
+            return false;
+        }
+
+        return await query.CanPayAsync!(cheapest).ConfigureAwait(false);
     }
 
     private async Task<Refusal?> DiscoverAsync()

@@ -61,9 +61,13 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
                     return verdict;
                 }
 
-                return (entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent) && !hasWorkers
-                    ? await search.ExplainNoWorkerAsync().ConfigureAwait(false)
-                    : entered;
+                var hasTimedOut = entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent;
+                if (hasTimedOut && !hasWorkers)
+                {
+                    return await search.ExplainNoWorkerAsync().ConfigureAwait(false);
+                }
+
+                return entered;
             }
 
             // Prices and members can change during a wait.

@@ -100,9 +100,13 @@ internal sealed class SlotPool
             );
             var entering = Queue.EnterAsync(caller, isStranger, stop.Token).AsTask();
             await ((Task)entering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!entering.IsCanceled && await entering.ConfigureAwait(false) is { } slot)
+            if (!entering.IsCanceled)
             {
-                return new Slot(slot);
+                var slot = await entering.ConfigureAwait(false);
+                if (slot is not null)
+                {
+                    return new Slot(slot);
+                }
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -123,7 +127,11 @@ internal sealed class SlotPool
         {
             var wasAbsent = _isAbsent;
             yield return new SlotStatus { State = wasAbsent ? SlotState.Absent : SlotState.Busy };
-            held = wasAbsent == _isAbsent ? await Queue.EnterAsync(caller, isStranger, stop).ConfigureAwait(false) : null;
+            if (wasAbsent == _isAbsent)
+            {
+                held = await Queue.EnterAsync(caller, isStranger, stop).ConfigureAwait(false);
+            }
+
             if (held is null && wasAbsent == _isAbsent)
             {
                 yield break;

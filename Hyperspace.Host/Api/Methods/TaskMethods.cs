@@ -310,10 +310,22 @@ internal sealed class TaskMethods(
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId(taskRequest.SessionId);
         var run = new TaskCommands.Run(taskId, taskRequest);
         var receivesOnlyResult = request.Wait && client is null;
-        var task = receivesOnlyResult
-            ? await actors.AskTasksUnsyncedAsync(run, BeginTimeout, cancellationToken)
-            : await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
-        return ToApi(request.Wait ? await WaitInHandlerAsync(request, task, client, cancellationToken) : task);
+        TaskView task;
+        if (receivesOnlyResult)
+        {
+            task = await actors.AskTasksUnsyncedAsync(run, BeginTimeout, cancellationToken);
+        }
+        else
+        {
+            task = await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
+        }
+
+        if (request.Wait)
+        {
+            task = await WaitInHandlerAsync(request, task, client, cancellationToken);
+        }
+
+        return ToApi(task);
     }
 
     // A task in the handler's own session frees the slot by itself.
@@ -346,8 +358,15 @@ internal sealed class TaskMethods(
         }
 
         task = await RunningTaskCost.UpdateAsync(actors, task, cancellationToken);
-        var progress = request.ProgressOnly ? await TaskStepCounter.CountAsync(actors, task, cancellationToken) : null;
-        var result = ToApi(request.ProgressOnly ? task with { Steps = [], Failures = [], Output = null, Text = null, Blocks = [] } : task);
+        Dto.StepCounts? progress = null;
+        if (request.ProgressOnly)
+        {
+            // The steps are counted before they are left out of the reply.
+            progress = await TaskStepCounter.CountAsync(actors, task, cancellationToken);
+            task = task with { Steps = [], Failures = [], Output = null, Text = null, Blocks = [] };
+        }
+
+        var result = ToApi(task);
         return result with { Progress = progress, Input = request.WithInput ? ParseJson(task.Request.Input) : null };
     }
 
@@ -392,7 +411,12 @@ internal sealed class TaskMethods(
 
         var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
         var budget = request.Budget?.ToLimit(earlier.Budget.Currency.Code) ?? earlier.Budget - earlier.Spent;
-        var session = sessionId is { } payer ? await actors.GetSessionAsync(payer.Value, cancellationToken) : null;
+        SessionView? session = null;
+        if (sessionId is { } payer)
+        {
+            session = await actors.GetSessionAsync(payer.Value, cancellationToken);
+        }
+
         if (session is { Status: SessionStatus.Ended })
         {
             var message = $"Session '{session.Id}' has ended, so nothing was resumed. Begin a new session, and pass its ID as 'sessionId'.";

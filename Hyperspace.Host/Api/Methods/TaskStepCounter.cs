@@ -31,7 +31,13 @@ internal static class TaskStepCounter
         {
             foreach (var step in plan.Steps)
             {
-                if (step.Subtask is { } id && await FindAsync(actors, id, cancellationToken) is { } nested)
+                TaskView? nested = null;
+                if (step.Subtask is { } id)
+                {
+                    nested = await FindAsync(actors, id, cancellationToken);
+                }
+
+                if (nested is not null)
                 {
                     await AddStepsAsync(nested);
                 }

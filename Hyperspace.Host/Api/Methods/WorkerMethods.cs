@@ -190,7 +190,13 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             Receive<TaskAssigned>(task =>
                 RunTask(async () =>
                 {
-                    var callers = served.Task.IsCompletedSuccessfully ? (await served.Task).Audience : Audience.Public;
+                    var callers = Audience.Public;
+                    if (served.Task.IsCompletedSuccessfully)
+                    {
+                        var registered = await served.Task;
+                        callers = registered.Audience;
+                    }
+
                     var lessons = await playbooks.AssignAsync(task, callers, tenant);
                     var (message, sent) = (task.Message, task.Message.Files);
                     var assigned = new Dto.AssignedTask(
