@@ -57,7 +57,14 @@ export default async function (lab) {
     assert.equal((await firstSearch('by a sentence', (peer) => discover(peer, sentence)))[0], 'good');
     const searchMatrix = async (peer) => (await peer.rpc('matrix.search', { query: sentence })).map((hit) => hit.id);
     assert.equal((await firstSearch('by matrix.search', searchMatrix))[0], 'good');
-    assert.ok(await asNewcomer(runTask), "A newcomer's first task must go to the good worker.");
+
+    // Strangers' ratings order searches, but select no worker (ADR-0160).
+    await asNewcomer(async (peer) => {
+      const [best] = (await peer.rpc('tool.discover', { query: 'adds numbers' })).filter(isWorker);
+      assert.ok(best.id.startsWith(sellers[2].id), "A newcomer's search must list the good worker first.");
+      await runTask(peer, { rate: true });
+      assert.ok(await runTask(peer), "After its own first rating, a newcomer's task must go to the good worker.");
+    });
 
     for (const [index, buyer] of buyers.entries()) {
       const id = `${4711 + 97 * index}`;
