@@ -181,9 +181,9 @@ internal sealed class RunMethods(
         var scope = request.TaskType is { } taskType ? reach with { TaskTypes = [taskType] } : reach;
         var reply = await EraseRunOrUserAsync(request, scope);
         var erased = ApiResults.Require(reply);
-        if (erased.Runs == 0)
+        if (erased.Runs == 0 && request.User is { } user)
         {
-            var run = await runs.FindAsync(request.User!, Reader);
+            var run = await runs.FindAsync(user, Reader);
             if (run is not null)
             {
                 throw JsonRpcException.BadParams("No run was erased, because this ID names a run and not a user. Pass it as 'id'.");
