@@ -34,7 +34,13 @@ public static class RecoveredResults
     )
     {
         var owner = LostResults.GetOwner(session.Id.Value);
-        if (resultId.Any(char.IsControl) || await PaidOutcomes.For(system).FindAsync(owner, resultId).ConfigureAwait(false) is not { } bytes)
+        byte[]? bytes = null;
+        if (!resultId.Any(char.IsControl))
+        {
+            bytes = await PaidOutcomes.For(system).FindAsync(owner, resultId).ConfigureAwait(false);
+        }
+
+        if (bytes is null)
         {
             return new Refusal(ErrorCodes.InvalidParams, "The session has no stored result with this 'resultId'. Copy it from the trace within a day.");
         }
@@ -43,14 +49,23 @@ public static class RecoveredResults
         var transfers = DependencyResolver.For(system).Resolver.GetRequiredService<FileTransfers>();
         var files = FileRef.FindAll(run.Structured);
         var failure = await transfers.ReceiveAsync(PeerId.Parse(resultId.Split('/')[0]), files, onProgress: null, cancellationToken).ConfigureAwait(false);
-        failure ??= await transfers.Store.GrantAsync(files, FileHolder.For(scope)).ConfigureAwait(false);
+        if (failure is null)
+        {
+            failure = await transfers.Store.GrantAsync(files, FileHolder.For(scope)).ConfigureAwait(false);
+        }
+
+        if (failure is not null)
+        {
+            return failure;
+        }
+
         var free = Amount.Zero(session.Budget.Max.Currency);
-        var result = new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.Zero, free, null)
+        var result = new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.Zero, free, Receipt: null)
         {
             Blocks = run.Blocks,
             TruncationNote = run.TruncationNote,
         };
-        return failure is null ? await FileBlocks.CompleteAsync(transfers.Store, result, FileHolder.For(scope)).ConfigureAwait(false) : failure;
+        return await FileBlocks.CompleteAsync(transfers.Store, result, FileHolder.For(scope)).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -64,7 +79,11 @@ public static class RecoveredResults
             if (method == RpcMethods.ToolResult && ParseOutcome(response) is { Ok: true } outcome && FileCalls.FindAll(outcome) is { Count: > 0 } files)
             {
                 var failure = await transfers.ReceiveAsync(payee, files, onProgress: null, CancellationToken.None).ConfigureAwait(false);
-                failure ??= await transfers.Store.GrantAsync(files, FileHolder.Call(outcome.Tag)).ConfigureAwait(false);
+                if (failure is null)
+                {
+                    failure = await transfers.Store.GrantAsync(files, FileHolder.Call(outcome.Tag)).ConfigureAwait(false);
+                }
+
                 if (failure is { Code: ErrorCodes.ToolFailed })
                 {
                     // A payee whose files are wrong has no result, but may still refund the call.

@@ -60,7 +60,12 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
                 return new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
             }
 
-            var json = card.Json ?? await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false);
+            var json = card.Json;
+            if (json is null)
+            {
+                json = await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false);
+            }
+
             var fullCard = AnnouncedCard.FromJson(json);
             if (fullCard.Sha256 != card.Sha256 || AgentProfile.Parse(fullCard.Json!).Profile is null)
             {
@@ -86,7 +91,11 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
         }
 
         var record = store.FindInCircles(provider, name);
-        record ??= await fetcher.GetAsync(provider, cancellationToken).ConfigureAwait(false);
+        if (record is null)
+        {
+            record = await fetcher.GetAsync(provider, cancellationToken).ConfigureAwait(false);
+        }
+
         record ??= store.GetAndTouch(provider)?.Record;
         return record?.Find(name);
     }

@@ -123,13 +123,23 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
             await ((Task)direct).WaitAsync(peer.Switch.GetHedgeDelay(provider), peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (direct.IsCompleted)
             {
-                return await direct.ConfigureAwait(false) ?? await ReadIndexAsync(provider).ConfigureAwait(false);
+                if (await direct.ConfigureAwait(false) is { } record)
+                {
+                    return record;
+                }
+
+                return await ReadIndexAsync(provider).ConfigureAwait(false);
             }
 
             var indexed = ReadIndexAsync(provider);
             var first = await Task.WhenAny(direct, indexed).ConfigureAwait(false);
+            if (await first.ConfigureAwait(false) is { } earliest)
+            {
+                return earliest;
+            }
+
             var second = first == direct ? indexed : direct;
-            return await first.ConfigureAwait(false) ?? await second.ConfigureAwait(false);
+            return await second.ConfigureAwait(false);
         }
         finally
         {

@@ -29,9 +29,9 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return TimedOut();
         }
 
-        var kind = reader is null ? "non-streaming" : "streaming";
         var tool = catalog.FindForLocalCall(Name);
-        if (tool is null && Services.Slots.FindDeparted(Name) is { } departed && Command.Scope.CanCall(departed.Audience))
+        var isAbsent = tool is null && Services.Slots.FindDeparted(Name) is { } departed && Command.Scope.CanCall(departed.Audience);
+        if (isAbsent)
         {
             return Defer(SlotPool.Absent);
         }
@@ -42,42 +42,70 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return ProjectScope.Outside(ErrorCodes.ToolNotFound, "The tool");
         }
 
-        var invalid =
-            tool is null || tool.Definition.Streams != (reader is not null)
-                ? new Refusal(ErrorCodes.ToolNotFound, $"This peer has no {kind} tool '{Name}'. Search for the available tools.")
-                : catalog.Schemas.Validate(tool.Definition.InputSchema, Command.Params);
-        if (invalid is not null)
+        if (Validate(tool) is { } invalid)
         {
+            // A blocked MCP tool is reported as blocked, because the parameters may be valid for its server's new schema.
             var block = await catalog.FindBlockAsync(catalog.FindRegistered(Name), caller: null, CancellationToken.None).ConfigureAwait(false);
             return await Reservation.RejectAsync(block ?? invalid).ConfigureAwait(false);
         }
 
         var slots = ToolSlots.IsProgram(tool!.Provider) ? Services.Slots.Find(Name, tool.Provider) : null;
-        if (slots is not null && Turn is null && Command.Waiting != CallWaiting.Never)
+        var needsTurn = slots is not null && Turn is null && Command.Waiting != CallWaiting.Never;
+        if (needsTurn)
         {
-            return await WaitForTurnAsync().ConfigureAwait(false) is { } ended
-                ? await Reservation.RejectAsync(ended).ConfigureAwait(false)
-                : await ExecuteAsync().ConfigureAwait(false);
+            var ended = await WaitForTurnAsync().ConfigureAwait(false);
+            if (ended is not null)
+            {
+                return await Reservation.RejectAsync(ended).ConfigureAwait(false);
+            }
+
+            // The catalog may have changed during the wait, so the call starts over with its turn.
+            return await ExecuteAsync().ConfigureAwait(false);
         }
 
         var taken = slots?.Take(LocalKey.Caller, isStranger: false) ?? Slot.None;
         using var slot = taken.Value;
-        return taken.IsRefused ? Defer(taken.Refusal) : await StartAsync(tool).ConfigureAwait(false);
+        if (taken.IsRefused)
+        {
+            return Defer(taken.Refusal);
+        }
+
+        return await StartAsync(tool).ConfigureAwait(false);
     }
 
+    /// <summary>Returns a refusal if the tool is missing, does not support this kind of call, or does not accept the parameters.</summary>
+    private Refusal? Validate(RegisteredTool? tool)
+    {
+        var isStream = reader is not null;
+        if (tool is null || tool.Definition.Streams != isStream)
+        {
+            var kind = isStream ? "streaming" : "non-streaming";
+            return new Refusal(ErrorCodes.ToolNotFound, $"This peer has no {kind} tool '{Name}'. Search for the available tools.");
+        }
+
+        return Services.Catalog.Schemas.Validate(tool.Definition.InputSchema, Command.Params);
+    }
+
+    /// <summary>Opens the reservation, and runs the tool until it finishes, reaches its time limit or is aborted.</summary>
     private async Task<Reply<InvocationResult>> StartAsync(RegisteredTool tool)
     {
+        // The reservation comes before the run, because the session may refuse the call, or another call may hold its idempotency key.
         if (await Reservation.OpenAsync().ConfigureAwait(false) is { } refused)
         {
             return refused;
         }
 
-        // With the caller's own key, the tool runs past the deadline so that a retry can get the result. A task ends its step's run itself.
         var runner = Services.Catalog.Runners.GetRunner(tool.Provider);
+
+        // A task ends its step's run itself.
         var maxDuration = Command.IsTaskStep ? ToolLimits.MaxAgentRunDuration : runner.MaxRunDuration;
-        using var limit = new TimedCancellation(maxDuration, Services.Peer.Time, CallerHasKey ? default : Deadline);
+
+        // With the caller's own key, the tool runs past the deadline so that a retry can get the result.
+        var deadline = CallerHasKey ? CancellationToken.None : Deadline;
+        using var limit = new TimedCancellation(maxDuration, Services.Peer.Time, deadline);
         var run = RunAsync(tool, runner, limit.Token);
-        if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)
+        var first = await Task.WhenAny(run, Aborted).ConfigureAwait(false);
+        if (first != run)
         {
             await limit.CancelAsync().ConfigureAwait(false);
         }
@@ -85,6 +113,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         return await run.ConfigureAwait(false);
     }
 
+    /// <summary>Runs the tool, and ends the reservation with its outcome.</summary>
     private async Task<Reply<InvocationResult>> RunAsync(RegisteredTool tool, IToolRunner runner, CancellationToken limit)
     {
         var free = Amount.Zero(tool.Definition.Price.Currency);
@@ -98,42 +127,68 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         try
         {
             var unready = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller: null, limit).ConfigureAwait(false);
-            if (unready is not null || GetConfiguration(tool) is not { } configuration)
+            if (unready is not null)
             {
-                return await Reservation
-                    .ReleaseAsync(unready ?? ProjectScope.Outside(ErrorCodes.OperationDenied, "A folder that this tool would read"))
-                    .ConfigureAwait(false);
+                return await Reservation.ReleaseAsync(unready).ConfigureAwait(false);
             }
 
-            if (reader is null)
+            if (GetConfiguration(tool) is not { } configuration)
             {
-                var configured = tool with { Provider = tool.Provider with { Configuration = configuration } };
-                var sent = runner.WithCaller(parameters, Services.Catalog.Self);
-                var run = await FileCalls.RunAsync(Services.Files.Store, Services.Catalog, configured, sent, call, limit).ConfigureAwait(false);
-                return run.IsUnsent ? await DeferUnrunAsync(run).ConfigureAwait(false) : await CommitAsync(run, free).ConfigureAwait(false);
+                var denied = ProjectScope.Outside(ErrorCodes.OperationDenied, "A folder that this tool would read");
+                return await Reservation.ReleaseAsync(denied).ConfigureAwait(false);
             }
 
-            await foreach (var token in runner.StreamAsync(tool.Definition, configuration, parameters, call, limit).ConfigureAwait(false))
+            if (reader is not null)
             {
-                if (token.Error is not null || !await reader.DeliverAsync([token.Text], free).ConfigureAwait(false))
-                {
-                    return await CommitAsync(reader.End(token.Error ?? TokenRecipient.Gone.ToErrorText()), free).ConfigureAwait(false);
-                }
+                var tokens = runner.StreamAsync(tool.Definition, configuration, parameters, call, limit);
+                return await DeliverAsync(tokens, reader, free).ConfigureAwait(false);
             }
 
-            return await CommitAsync(reader.End(null), free).ConfigureAwait(false);
+            var configured = tool with { Provider = tool.Provider with { Configuration = configuration } };
+            var sent = runner.WithCaller(parameters, Services.Catalog.Self);
+            var run = await FileCalls.RunAsync(Services.Files.Store, Services.Catalog, configured, sent, call, limit).ConfigureAwait(false);
+            if (run.IsUnsent)
+            {
+                return await DeferUnrunAsync(run).ConfigureAwait(false);
+            }
+
+            return await CommitAsync(run, free).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
-            return Aborted.IsCompleted
-                ? await CommitAsync(ToolRunResult.Canceled, free).ConfigureAwait(false)
-                : await Reservation.ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
+            if (Aborted.IsCompleted)
+            {
+                return await CommitAsync(ToolRunResult.Canceled, free).ConfigureAwait(false);
+            }
+
+            return await Reservation.ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Passes tokens on until the tool ends or fails, or the recipient is gone. Then records the result.</summary>
+    private async Task<InvocationResult> DeliverAsync(IAsyncEnumerable<ToolToken> tokens, TokenRecipient recipient, Amount free)
+    {
+        await foreach (var token in tokens.ConfigureAwait(false))
+        {
+            if (token.Error is not null)
+            {
+                return await CommitAsync(recipient.End(token.Error), free).ConfigureAwait(false);
+            }
+
+            var isDelivered = await recipient.DeliverAsync([token.Text], free).ConfigureAwait(false);
+            if (!isDelivered)
+            {
+                return await CommitAsync(recipient.End(TokenRecipient.Gone.ToErrorText()), free).ConfigureAwait(false);
+            }
+        }
+
+        return await CommitAsync(recipient.End(error: null), free).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Returns the tool's configuration for this call. If the call specifies a folder, the configuration tells the tool to read that folder. This applies only
-    /// to tools that are reserved for this peer's own agents. Returns null if the tool would read only other projects' folders.
+    /// to tools that are reserved for this peer's own agents. Returns null if the tool would read only other projects' folders. Also sets the kind
+    /// of the call's step in the trace.
     /// </summary>
     private string? GetConfiguration(RegisteredTool tool)
     {
@@ -146,16 +201,18 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         var settings = StrictJson.ParseNode(configuration)!.AsObject();
         var isPrivate = settings[ToolFolders.PrivateSetting]?.GetValue<bool>() ?? false;
         Reservation.Kind = isPrivate ? StepKinds.Private : StepKinds.Tool;
+
+        // A private tool must not read a folder that holds another project.
         var granted = Command.Folder is { } named ? [named] : Services.Peer.Options.LocalTools?.Folders ?? [];
-        var allowed = granted
-            .Where(path => !isPrivate || !Services.Peer.Directory.Projects.HasOtherProject(path, Command.Scope, Command.Folder is not null))
-            .ToList();
-        if (allowed.Count == 0 && granted.Count > 0)
+        var namesFolder = Command.Folder is not null;
+        var allowed = granted.Where(path => !isPrivate || !Services.Peer.Directory.Projects.HasOtherProject(path, Command.Scope, namesFolder)).ToList();
+        var isAnyDenied = allowed.Count < granted.Count;
+        if (isAnyDenied && allowed.Count == 0)
         {
             return null;
         }
 
-        if (Command.Folder is not null || allowed.Count < granted.Count)
+        if (namesFolder || isAnyDenied)
         {
             settings["folder"] = allowed[0];
         }

@@ -314,9 +314,13 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     {
         var isFirst = _isVoucherNew;
         _isVoucherNew = false;
-        return isFirst && FollowsReferrals && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } follower
-            ? SendToFollowerAsync(follower, call, deadline, idle, ct)
-            : services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle, ct);
+        var mayUseFollower = isFirst && FollowsReferrals;
+        if (mayUseFollower && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } follower)
+        {
+            return SendToFollowerAsync(follower, call, deadline, idle, ct);
+        }
+
+        return services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle, ct);
     }
 
     /// <summary>Sends a call to a follower, and then to the leader if the follower certainly did not examine the voucher.</summary>

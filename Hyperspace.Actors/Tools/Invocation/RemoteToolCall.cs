@@ -100,9 +100,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
                 IsTask = IsTask(tool),
                 FollowsReferrals = Turn is { IsGranted: false } && InputFiles.Count == 0,
             };
-            var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
-            var refusal = await opening.ConfigureAwait(false) ?? await SendFilesAsync(purchase).ConfigureAwait(false);
-            var reply = refusal ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
+            var reply = await ReserveAndBuyAsync(purchase, price, offer, tool).ConfigureAwait(false);
             if (reply.Value is { Cost.IsZero: false } or { Refunded.IsZero: false })
             {
                 Services.RecordPaidPrice(provider, Name, price);
@@ -145,9 +143,15 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var isUnsent = answer is null && purchase.Failure.IsUnsent;
-        _settlement ??= purchase.SettleAsync(isUnsent || UnpaidCodes.Contains(answer?.Refused?.Code) ? PaymentOutcome.Refused : PaymentOutcome.Unknown);
+        if (_settlement is null)
+        {
+            var isUnpaid = isUnsent || UnpaidCodes.Contains(answer?.Refused?.Code);
+            _settlement = purchase.SettleAsync(isUnpaid ? PaymentOutcome.Refused : PaymentOutcome.Unknown);
+        }
+
         var payment = await _settlement.ConfigureAwait(false);
-        if (isFirst && purchase.First?.Opening is not null && _receipt is null && answer?.Refused?.Code == ErrorCodes.ChannelNotFound)
+        var isOpeningRefused = purchase.First?.Opening is not null && _receipt is null && answer?.Refused?.Code == ErrorCodes.ChannelNotFound;
+        if (isFirst && isOpeningRefused)
         {
             // The payee grants less credit, or knows of an earlier channel. The channel now queries the payee before it signs.
             _settlement = null;
@@ -187,9 +191,13 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         // A free call may have been interrupted before its files had arrived.
-        if (earlier.ChannelKey is null && !Command.CancelsEarlierCall && await OfferFilesAsync().ConfigureAwait(false) is { } failure)
+        if (earlier.ChannelKey is null && !Command.CancelsEarlierCall)
         {
-            return failure;
+            var failure = await OfferFilesAsync().ConfigureAwait(false);
+            if (failure is not null)
+            {
+                return failure;
+            }
         }
 
         // The earlier call has settled the payment.
@@ -293,10 +301,47 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         _wasTrusted |= IsTrusted();
-        var ended = _isListed ? await WaitForTurnAsync().ConfigureAwait(false) : null;
-        return ended is null && _wasTrusted && !IsTrusted() ? LostTrust : ended;
+        if (_isListed)
+        {
+            var ended = await WaitForTurnAsync().ConfigureAwait(false);
+            if (ended is not null)
+            {
+                return ended;
+            }
+        }
+
+        return _wasTrusted && !IsTrusted() ? LostTrust : null;
 
         bool IsTrusted() => Services.Peer.Directory.IsTrusted(provider.ToString());
+    }
+
+    private async ValueTask<Reply<InvocationResult>> ReserveAndBuyAsync(Purchase purchase, ToolPrice price, Offer? offer, ToolDefinition? tool)
+    {
+        // The reservation comes first, so that no voucher is signed for a call that the session refuses.
+        var isFree = price.Amount.IsZero;
+        Refusal? unreserved;
+        if (isFree)
+        {
+            unreserved = await Reservation.OpenAsync().ConfigureAwait(false);
+        }
+        else
+        {
+            unreserved = await Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString()).ConfigureAwait(false);
+        }
+
+        if (unreserved is not null)
+        {
+            return unreserved;
+        }
+
+        // The files go next, so that no voucher is signed for an input that cannot arrive, and no other payment waits for the transfer.
+        var unsent = await OfferFilesAsync().ConfigureAwait(false);
+        if (unsent is not null)
+        {
+            return await DeferOrReleaseAsync(purchase, Append(unsent, "Nothing was run or paid.") with { IsUnsent = true }).ConfigureAwait(false);
+        }
+
+        return await BuyAsync(purchase, isFree ? null : offer, tool).ConfigureAwait(false);
     }
 
     private async ValueTask<(ToolDefinition? Tool, Offer? Offer)> FindOfferAsync()
@@ -354,9 +399,15 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     {
         var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
         var mayHaveRun = isFree && !isUnsent && answer?.Refused is null;
-        answer ??= await ResumeAsync(purchase, GetResumptions(purchase, isPaid, mayHaveRun)).ConfigureAwait(false);
+        if (answer is null)
+        {
+            var attempts = GetResumptions(purchase, isPaid, mayHaveRun);
+            answer = await ResumeAsync(purchase, attempts).ConfigureAwait(false);
+        }
+
         var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
-        if (payment?.Outcome == PaymentOutcome.Refused && !mayHaveRun && answer?.Outcome is null && CanWait(purchase, error))
+        var isUnpaidAndUnrun = payment?.Outcome == PaymentOutcome.Refused && !mayHaveRun && answer?.Outcome is null;
+        if (isUnpaidAndUnrun && CanWait(purchase, error))
         {
             return await DeferOrReleaseAsync(purchase, ExplainUnpaid(error, mayHaveRun)).ConfigureAwait(false);
         }
@@ -380,9 +431,14 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var outcome = answer?.Outcome;
-        if (outcome is { Ok: false, NotRun: true } && (await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment) is { Cost.IsZero: true })
+        if (outcome is { Ok: false, NotRun: true })
         {
-            return await DeferUnrunAsync(ToolRunResult.FromOutcome(outcome)).ConfigureAwait(false);
+            // The refund is applied first, because only a call that has cost nothing may be tried again.
+            var refunded = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false);
+            if ((refunded ?? payment) is { Cost.IsZero: true })
+            {
+                return await DeferUnrunAsync(ToolRunResult.FromOutcome(outcome)).ConfigureAwait(false);
+            }
         }
 
         if (outcome is not null)
@@ -404,7 +460,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
         if (payment is null)
         {
-            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), GetLostResultAdvice(purchase));
+            var pending = await purchase.HandOverAsync(error.Message).ConfigureAwait(false);
+            return Append(pending, GetLostResultAdvice(purchase));
         }
 
         if (isPaid || outcome is not null)
@@ -585,18 +642,23 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         await StopIfCappedAsync(purchase, request).ConfigureAwait(false);
-        return answer?.Outcome is null || await ReceiveFilesAsync(purchase, answer.Outcome).ConfigureAwait(false) ? answer : null;
-    }
+        if (answer?.Outcome is not { } outcome)
+        {
+            return answer;
+        }
 
-    // The files go first, so that no voucher is signed for an input that cannot arrive, and no other payment waits for the transfer.
-    private async ValueTask<Refusal?> SendFilesAsync(Purchase purchase) =>
-        await OfferFilesAsync().ConfigureAwait(false) is { } failure
-            ? await DeferOrReleaseAsync(purchase, Append(failure, "Nothing was run or paid.") with { IsUnsent = true }).ConfigureAwait(false)
-            : null;
+        var hasFiles = await ReceiveFilesAsync(purchase, outcome).ConfigureAwait(false);
+        return hasFiles ? answer : null;
+    }
 
     private async ValueTask<Refusal?> OfferFilesAsync()
     {
-        var failure = InputFiles.Count == 0 ? null : await Services.Files.SendAsync(provider, Name, InputFiles, ReportTransfer, Deadline).ConfigureAwait(false);
+        if (InputFiles.Count == 0)
+        {
+            return null;
+        }
+
+        var failure = await Services.Files.SendAsync(provider, Name, InputFiles, ReportTransfer, Deadline).ConfigureAwait(false);
         return failure is not null && Deadline.IsCancellationRequested ? TimedOut() : failure;
     }
 

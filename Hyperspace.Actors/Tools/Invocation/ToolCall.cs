@@ -181,7 +181,16 @@ internal abstract class ToolCall : IDisposable
             await ((Task)run).WaitAsync(GracePeriod, Services.Peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var reply = run.IsCompleted ? await run.ConfigureAwait(false) : Append(TimedOut(), RetryAdvice);
+        Reply<InvocationResult> reply;
+        if (run.IsCompleted)
+        {
+            reply = await run.ConfigureAwait(false);
+        }
+        else
+        {
+            reply = Append(TimedOut(), RetryAdvice);
+        }
+
         var error = reply.IsRefused ? reply.Refusal.Code : reply.Value.Error;
         PeerTelemetry.End(activity, error);
         PeerTelemetry.Record(PeerTelemetry.ToolCalls, Name, error, Elapsed);
@@ -276,11 +285,8 @@ internal abstract class ToolCall : IDisposable
         var stored = isLost || Command.IdempotencyKey is null ? null : Store(run.ToOutcome(result.Duration), receipt);
 
         // The result is returned even if the session could not persist it, because an error would make the caller run the tool again.
-        return result with
-        {
-            IsLost = isLost,
-            Session = await Reservation.CommitAsync(cost, run.Error, traced, stored, mayBeRefunded).ConfigureAwait(false),
-        };
+        var session = await Reservation.CommitAsync(cost, run.Error, traced, stored, mayBeRefunded).ConfigureAwait(false);
+        return result with { IsLost = isLost, Session = session };
     }
 
     protected InvocationResult CreateResult(ToolRunResult run, Amount cost, PaymentAccepted? paid)
@@ -383,7 +389,16 @@ internal abstract class ToolCall : IDisposable
             return denied;
         }
 
-        var reply = await (Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync()).ConfigureAwait(false);
+        Reply<InvocationResult> reply;
+        if (Command.IdempotencyKey is null)
+        {
+            reply = await ExecuteInTurnAsync().ConfigureAwait(false);
+        }
+        else
+        {
+            reply = await ExecuteOnceAsync().ConfigureAwait(false);
+        }
+
         if (reply.Value is not { Ok: true } result || Command.IsTaskStep)
         {
             // A task grants the files of its steps itself. An erasure must also reach the input of a failed call, whose own error comes first.
@@ -398,9 +413,12 @@ internal abstract class ToolCall : IDisposable
             return Append(failure, RetryAdvice);
         }
 
-        return store.Validate(files, Command.Scope) is null
-            ? await FileBlocks.CompleteAsync(store, result, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false)
-            : ExplainExpired(result.Cost);
+        if (store.Validate(files, Command.Scope) is not null)
+        {
+            return ExplainExpired(result.Cost);
+        }
+
+        return await FileBlocks.CompleteAsync(store, result, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false);
     }
 
     private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()
@@ -412,9 +430,15 @@ internal abstract class ToolCall : IDisposable
             {
                 IsDeferred = false;
                 Reservation.Id = Reservation.NewId();
-                reply = await WaitForTurnAsync().ConfigureAwait(false) is { } refusal
-                    ? await Reservation.RejectAsync(refusal).ConfigureAwait(false)
-                    : await ExecuteAsync().ConfigureAwait(false);
+                var ended = await WaitForTurnAsync().ConfigureAwait(false);
+                if (ended is null)
+                {
+                    reply = await ExecuteAsync().ConfigureAwait(false);
+                }
+                else
+                {
+                    reply = await Reservation.RejectAsync(ended).ConfigureAwait(false);
+                }
             }
 
             EndTurn(reply.IsRefused ? TurnOutcome.Unused : TurnOutcomes.OfResult(reply.Value), reply.Value?.Error);
@@ -441,21 +465,10 @@ internal abstract class ToolCall : IDisposable
                     : found.Refusal;
             }
 
-            if (found.Value is { ReservationId: { } id, Result: var stored } earlier)
+            if (found.Value is { ReservationId: { } id } earlier)
             {
                 Reservation.Id = id;
-                var repeated = (ReadOutcome(stored) ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) switch
-                {
-                    { } outcome when await RestoreFilesAsync(outcome).ConfigureAwait(false) is { } failure => failure.Code == ErrorCodes.ToolFailed
-                        ? ExplainExpired(earlier.Cost)
-                        : Append(failure, RetryAdvice),
-                    { } outcome => CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
-                    {
-                        Duration = TimeSpan.FromMicroseconds(outcome.DurationUs),
-                        Refunded = outcome.Ok || stored?.Receipt is null ? default : earlier.Amount - earlier.Cost,
-                    },
-                    null => await FetchAsync(earlier).ConfigureAwait(false),
-                };
+                var repeated = await ReplayAsync(earlier).ConfigureAwait(false);
                 if (Reservation.Replaces != id)
                 {
                     return repeated;
@@ -465,13 +478,43 @@ internal abstract class ToolCall : IDisposable
             }
 
             // A concurrent call with the same key may reserve first. The next lookup then waits for its result.
-            var reply = Command.CancelsEarlierCall
-                ? new Refusal(ErrorCodes.NotFound, "The call was never sent, so nothing was run or paid.")
-                : await ExecuteInTurnAsync().ConfigureAwait(false);
+            Reply<InvocationResult> reply;
+            if (Command.CancelsEarlierCall)
+            {
+                reply = new Refusal(ErrorCodes.NotFound, "The call was never sent, so nothing was run or paid.");
+            }
+            else
+            {
+                reply = await ExecuteInTurnAsync().ConfigureAwait(false);
+            }
+
             if (!Reservation.HasConflict)
             {
                 return reply;
             }
         }
+    }
+
+    /// <summary>Returns the result of an earlier call with the same key, from the session, this process's cache or the provider.</summary>
+    private async Task<Reply<InvocationResult>> ReplayAsync(IdempotencyLookupResult earlier)
+    {
+        var stored = earlier.Result;
+        var outcome = ReadOutcome(stored) ?? Services.Results.Find(LocalKey, _fingerprint).Outcome;
+        if (outcome is null)
+        {
+            return await FetchAsync(earlier).ConfigureAwait(false);
+        }
+
+        var failure = await RestoreFilesAsync(outcome).ConfigureAwait(false);
+        if (failure is not null)
+        {
+            return failure.Code == ErrorCodes.ToolFailed ? ExplainExpired(earlier.Cost) : Append(failure, RetryAdvice);
+        }
+
+        return CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
+        {
+            Duration = TimeSpan.FromMicroseconds(outcome.DurationUs),
+            Refunded = outcome.Ok || stored?.Receipt is null ? default : earlier.Amount - earlier.Cost,
+        };
     }
 }

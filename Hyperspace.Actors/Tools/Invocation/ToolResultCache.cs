@@ -58,18 +58,20 @@ internal sealed class ToolResultCache(
     public async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)
     {
         var found = Find(call, fingerprint);
-        if (
-            found is { Outcome: null, IsConflict: false }
-            && paid is not null
-            && await paid.FindAsync(call.Caller, call.RequestId).ConfigureAwait(false) is { } bytes
-        )
+        if (found is not { Outcome: null, IsConflict: false } || paid is null)
         {
-            var stored = StoredOutcome.Parser.ParseFrom(bytes);
-            Add(call, stored.Fingerprint, stored.Outcome, isPaid: true);
-            return Find(call, fingerprint);
+            return found;
         }
 
-        return found;
+        var bytes = await paid.FindAsync(call.Caller, call.RequestId).ConfigureAwait(false);
+        if (bytes is null)
+        {
+            return found;
+        }
+
+        var stored = StoredOutcome.Parser.ParseFrom(bytes);
+        Add(call, stored.Fingerprint, stored.Outcome, isPaid: true);
+        return Find(call, fingerprint);
     }
 
     /// <summary>Returns a call's cached outcome, if any. Also returns whether a different call already used the same request id.</summary>

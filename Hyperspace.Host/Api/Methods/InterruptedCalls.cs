@@ -94,11 +94,14 @@ internal sealed class InterruptedCalls(
         if (earlier is { Result: { } pending })
         {
             await WaitAsync(earlier, cancellationToken);
-
-            // A failure that cost nothing, such as the cancellation itself, must not prevent a new attempt.
-            if (pending.IsCompletedSuccessfully && await pending is { Ok: true } or { Cost.IsZero: false })
+            if (pending.IsCompletedSuccessfully)
             {
-                return await pending;
+                // A failure that cost nothing, such as the cancellation itself, must not prevent a new attempt.
+                var finished = await pending;
+                if (finished is { Ok: true } or { Cost.IsZero: false })
+                {
+                    return finished;
+                }
             }
         }
 

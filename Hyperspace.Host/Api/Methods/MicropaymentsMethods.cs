@@ -48,9 +48,12 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         var (id, handle) = ChannelId.Split(request.ChannelId);
         if (totals.Paying.FirstOrDefault(c => c.ChannelId == id) is { } paying)
         {
-            return handle is null
-                ? ApiResults.From(paying)
-                : await AskHandleAsync(new ChannelHandleCommands.Get(paying.ChannelKey, handle, RequestScope.Caller.TokenId), cancellationToken);
+            if (handle is null)
+            {
+                return ApiResults.From(paying);
+            }
+
+            return await AskHandleAsync(new ChannelHandleCommands.Get(paying.ChannelKey, handle, RequestScope.Caller.TokenId), cancellationToken);
         }
 
         if (totals.Receiving.FirstOrDefault(c => c.ChannelId == id) is not { } receiving)

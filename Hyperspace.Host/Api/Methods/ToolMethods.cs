@@ -66,9 +66,7 @@ internal sealed class ToolMethods(
             ApiMethod.Create(
                 async (Dto.ToolList request, CancellationToken ct) =>
                 {
-                    var tools = request.IncludeCircles
-                        ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
-                        : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct)).Tools;
+                    var tools = await ListAsync(request, ct);
                     var served = await CountServedAsync(ct);
                     return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool =>
                         ApiResults.From(tool, directory) with
@@ -109,6 +107,17 @@ internal sealed class ToolMethods(
                 }
             ),
         ];
+
+    private async Task<IEnumerable<DiscoveredTool>> ListAsync(Dto.ToolList request, CancellationToken ct)
+    {
+        if (request.IncludeCircles)
+        {
+            return cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member);
+        }
+
+        var own = await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct);
+        return own.Tools;
+    }
 
     private async Task<Dto.ToolOffer> RegisterAsync(Dto.ToolRegister request, CancellationToken ct)
     {
