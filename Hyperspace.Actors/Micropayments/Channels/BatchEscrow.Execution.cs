@@ -38,10 +38,14 @@ internal sealed partial class BatchEscrow
                 }
 
                 // Steps are signed only from confirmed state, which a reorg cannot make unsafe. Unconfirmed changes may already be this step's effect.
-                if (Chain.Confirmations > 0 && await HasProgressedAsync(operation, state).ConfigureAwait(false))
+                if (Chain.Confirmations > 0)
                 {
-                    await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
-                    continue;
+                    var hasUnconfirmedChange = await HasProgressedAsync(operation, state).ConfigureAwait(false);
+                    if (hasUnconfirmedChange)
+                    {
+                        await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
+                        continue;
+                    }
                 }
 
                 var obstacle = await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false);
@@ -89,26 +93,36 @@ internal sealed partial class BatchEscrow
         var id = Hex.Encode(ChannelIds.Compute(terms));
         try
         {
-            var logs = operation switch
-            {
-                BatchOperation.Deposit deposit => await GetLogsAsync(
-                    Chain.Token.Address,
-                    "AuthorizationUsed(address,bytes32)",
-                    ToTopic(terms.Payer),
-                    Hex.Encode(deposit.Nonce)
-                ),
-                BatchOperation.StartWithdrawal => await GetLogsAsync(Address, "WithdrawInitiated(bytes32,uint128,uint40)", id),
-                BatchOperation.FinishWithdrawal => await GetLogsAsync(Address, "WithdrawFinalized(bytes32,address,uint128)", id),
-                BatchOperation.Payout when await GetPayoutAsync() is [_, ..] payout => payout,
-                BatchOperation.Payout { Refunds: true } => await GetLogsAsync(Address, "Refunded(bytes32,address,uint128)", id),
-                _ => [],
-            };
+            var logs = await GetOperationLogsAsync();
             return logs.LastOrDefault().Hash;
         }
         catch (IOException)
         {
             // The hash is informational, and some nodes serve no logs.
             return null;
+        }
+
+        async Task<List<(ulong Block, string Hash)>> GetOperationLogsAsync()
+        {
+            switch (operation)
+            {
+                case BatchOperation.Deposit deposit:
+                    return await GetLogsAsync(Chain.Token.Address, "AuthorizationUsed(address,bytes32)", ToTopic(terms.Payer), Hex.Encode(deposit.Nonce));
+                case BatchOperation.StartWithdrawal:
+                    return await GetLogsAsync(Address, "WithdrawInitiated(bytes32,uint128,uint40)", id);
+                case BatchOperation.FinishWithdrawal:
+                    return await GetLogsAsync(Address, "WithdrawFinalized(bytes32,address,uint128)", id);
+                case BatchOperation.Payout payout:
+                    var paid = await GetPayoutAsync();
+                    if (paid.Count == 0 && payout.Refunds)
+                    {
+                        return await GetLogsAsync(Address, "Refunded(bytes32,address,uint128)", id);
+                    }
+
+                    return paid;
+                default:
+                    return [];
+            }
         }
 
         async Task<List<(ulong Block, string Hash)>> GetPayoutAsync()

@@ -8,6 +8,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The part of the escrow that relays transactions for a channel's counterparty and pays their gas.</summary>
 internal sealed partial class BatchEscrow
 {
+    private const string CannotPayGas = "This peer cannot pay the gas at the current price.";
+
     /// <summary>Queues another peer's signed calls as a transaction from this peer's wallet. Returns null on success, or the reason for declining.</summary>
     /// <param name="calls">Calls whose channels all belong to this escrow.</param>
     /// <param name="budget">The gas budget that applies to the caller, or null if the caller is trusted.</param>
@@ -20,7 +22,7 @@ internal sealed partial class BatchEscrow
             return "This peer relays only deposits that pay it, and claims and refunds of its own deposits.";
         }
 
-        var state = await ReadStateAsync(channels, null, null, CancellationToken.None).ConfigureAwait(false);
+        var state = await ReadStateAsync(channels, depositNonce: null, block: null, CancellationToken.None).ConfigureAwait(false);
         if (GetMovedMicro(calls, state) < ChannelLimits.MinRelayedMicro)
         {
             return $"This peer relays only transactions that move at least {BatchOperation.Format(ChannelLimits.MinRelayedMicro)}.";
@@ -35,9 +37,13 @@ internal sealed partial class BatchEscrow
 
         // A contract wallet runs its own code to validate a signature, and could use far more gas than the estimate that the budget is charged.
         var signer = calls.Deposit is null ? calls.Terms.Payee.Memory : calls.Terms.Payer.Memory;
-        if (budget is not null && await HasCodeAsync(signer, CancellationToken.None).ConfigureAwait(false))
+        if (budget is not null)
         {
-            return "This peer does not relay for a stranger's contract wallet.";
+            var isContractWallet = await HasCodeAsync(signer, CancellationToken.None).ConfigureAwait(false);
+            if (isContractWallet)
+            {
+                return "This peer does not relay for a stranger's contract wallet.";
+            }
         }
 
         var (gas, revert) = await SimulateAsync(data).ConfigureAwait(false);
@@ -48,14 +54,25 @@ internal sealed partial class BatchEscrow
 
         var price = await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false);
         var isTooExpensive = GasFunds.GetMaxFee(price) > ChannelLimits.MaxRelayFeePerGasWei;
-        if (isTooExpensive || await CheckGasAsync(gas, price).ConfigureAwait(false) is not null)
+        if (isTooExpensive)
         {
-            return "This peer cannot pay the gas at the current price.";
+            return CannotPayGas;
         }
 
-        if (budget is not null && await budget.TakeAsync(gas).ConfigureAwait(false) is { } exhausted)
+        var lack = await CheckGasAsync(gas, price).ConfigureAwait(false);
+        if (lack is not null)
         {
-            return exhausted.Message;
+            return CannotPayGas;
+        }
+
+        // The budget is charged after the checks, so that a declined transaction does not use it up.
+        if (budget is not null)
+        {
+            var exhausted = await budget.TakeAsync(gas).ConfigureAwait(false);
+            if (exhausted is not null)
+            {
+                return exhausted.Message;
+            }
         }
 
         var isQueued = await _services.Submitter.QueueAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);

@@ -29,19 +29,26 @@ internal sealed partial class BatchEscrow
         }
 
         var (gas, revert) = await SimulateAsync(data!).ConfigureAwait(false);
-        if (revert is not null && step.Calls is { Deposit: null } && await RemoveRevertingAsync(step.Calls, state).ConfigureAwait(false) is { } rest)
+        if (revert is not null && step.Calls is { Deposit: null })
         {
-            calls = rest.Calls;
-            data = BatchContract.Encode(rest.Calls);
-            gas = rest.Gas;
-            revert = null;
+            var remaining = await RemoveRevertingAsync(step.Calls, state).ConfigureAwait(false);
+            if (remaining is { } rest)
+            {
+                calls = rest.Calls;
+                data = BatchContract.Encode(rest.Calls);
+                gas = rest.Gas;
+                revert = null;
+            }
         }
 
         if (revert is not null)
         {
-            return await HasProgressedAsync(operation, state).ConfigureAwait(false)
-                ? null
-                : await ExplainRevertAsync(operation, calls, revert).ConfigureAwait(false);
+            if (await HasProgressedAsync(operation, state).ConfigureAwait(false))
+            {
+                return null;
+            }
+
+            return await ExplainRevertAsync(operation, calls, revert).ConfigureAwait(false);
         }
 
         var problems = new List<string>();
@@ -101,9 +108,13 @@ internal sealed partial class BatchEscrow
     private async Task<Attempt> SendFromWalletAsync(BatchOperation operation, BatchCalls? calls, byte[] data, ulong gas, BatchState state)
     {
         var (intentId, isPending) = await FindIntentAsync(calls, data, state).ConfigureAwait(false);
-        if (!isPending && await ReserveGasAsync(operation, gas, state).ConfigureAwait(false) is { } problem)
+        if (!isPending)
         {
-            return new Attempt(problem, MayBeSent: false);
+            var problem = await ReserveGasAsync(operation, gas, state).ConfigureAwait(false);
+            if (problem is not null)
+            {
+                return new Attempt(problem, MayBeSent: false);
+            }
         }
 
         var result = await _services.Submitter.RunAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
@@ -128,7 +139,12 @@ internal sealed partial class BatchEscrow
         var needsQuota =
             payout.GetEarnedMicro(state) < ChannelLimits.MinRelayedMicro
             && payout.Channels.All(channel => channel.CounterpartyPeerId is not { } peer || quotas.IsStranger(peer));
-        var refusal = needsQuota ? await quotas.RelayGas.TakeAsync(gas).ConfigureAwait(false) : null;
+        if (!needsQuota)
+        {
+            return null;
+        }
+
+        var refusal = await quotas.RelayGas.TakeAsync(gas).ConfigureAwait(false);
         return refusal?.Message;
     }
 

@@ -94,13 +94,26 @@ internal sealed partial class BatchEscrow : IEscrow
         var refused = await _verification.RefuseDepositAsync().ConfigureAwait(false);
         try
         {
+            var stateQuery = TokenCalls.AuthorizationState(deposit.Terms.Payer.Span, deposit.Nonce);
+            if (refused is null)
+            {
+                return await RunAsync(deposit).ConfigureAwait(false);
+            }
+
+            if (!refused.IsFailed)
+            {
+                return refused;
+            }
+
             // The settings may have changed since an earlier attempt. If an executed deposit were reported as failed, the payer would never reclaim it.
-            var isUsed = TokenCalls.AuthorizationState(deposit.Terms.Payer.Span, deposit.Nonce);
-            return
-                refused is null
-                || (refused.IsFailed && await _node.TryCallAsync(Chain.Token.Address, isUsed, CancellationToken.None).ConfigureAwait(false) is [.., 1])
-                ? await RunAsync(deposit).ConfigureAwait(false)
-                : refused;
+            var authorizationState = await _node.TryCallAsync(Chain.Token.Address, stateQuery, CancellationToken.None).ConfigureAwait(false);
+            var wasExecuted = authorizationState is [.., 1];
+            if (!wasExecuted)
+            {
+                return refused;
+            }
+
+            return await RunAsync(deposit).ConfigureAwait(false);
         }
         catch (IOException e)
         {

@@ -144,12 +144,18 @@ internal sealed partial class ChannelListActor
     private async Task<ulong> GetAmountOwedAsync(ChannelListState state, string payer, Currency currency)
     {
         var key = new ChannelKey(payer, currency);
-        return
-            state.PayerKeys.Contains(key)
-            && await _registry.Get<ActorKeys.PayerChannels>().AskAsync<object>(new PayerChannelCommands.GetHistory(key), ChannelLimits.AskTimeout)
-                is PayerChannelHistory history
-            ? history.Channels.Where(c => !c.OnChain).Aggregate(0UL, (sum, c) => sum + (c.Phase == ChannelPhase.Closed ? c.Settled : c.Accepted).MicroUnits)
-            : 0;
+        if (!state.PayerKeys.Contains(key))
+        {
+            return 0;
+        }
+
+        var reply = await _registry.Get<ActorKeys.PayerChannels>().AskAsync<object>(new PayerChannelCommands.GetHistory(key), ChannelLimits.AskTimeout);
+        if (reply is not PayerChannelHistory history)
+        {
+            return 0;
+        }
+
+        return history.Channels.Where(c => !c.OnChain).Aggregate(0UL, (sum, c) => sum + (c.Phase == ChannelPhase.Closed ? c.Settled : c.Accepted).MicroUnits);
     }
 
     /// <summary>A message with a request to admit an incoming channel, and the amount that this peer owes the channel's payer.</summary>

@@ -16,13 +16,14 @@ internal sealed partial class ChannelRpc
             (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency);
 
         // Refuse before the payer deposits. A former customer can still reconcile its channels and calls.
-        if (
-            query.Channels is not { Requests.Count: > 0 }
-            && !await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
-            && !await HasChannelAsync(caller, null, cancellationToken).ConfigureAwait(false)
-        )
+        var asksAboutCalls = query.Channels is { Requests.Count: > 0 };
+        if (!asksAboutCalls)
         {
-            return new ChannelTermsReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
+            var isServed = await ServesPayerAsync(caller, id: null, cancellationToken).ConfigureAwait(false);
+            if (!isServed)
+            {
+                return new ChannelTermsReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
+            }
         }
 
         var offers = await AcceptedPaymentTerms.GetOffersAsync(escrows, identity.Wallet.Address, cancellationToken).ConfigureAwait(false);
@@ -48,12 +49,22 @@ internal sealed partial class ChannelRpc
             await AddChannelsAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);
         }
 
-        reply.Credit = await AskAsync<AvailableCredit>(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken)
-            .ConfigureAwait(false)
-            is { Value: { } room }
-            ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.AvailableMicro }
-            : throw ChannelListUnavailable();
+        var available = await AskAsync<AvailableCredit>(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken)
+            .ConfigureAwait(false);
+        var credit = available.Value ?? throw ChannelListUnavailable();
+        reply.Credit = new PeerCredit { LimitMicro = credit.LimitMicro, RoomMicro = credit.AvailableMicro };
         return reply;
+    }
+
+    /// <summary>Returns whether a payer may open new channels, or already has the given channel. With a null ID, any channel counts.</summary>
+    private async Task<bool> ServesPayerAsync(PayerId caller, ChannelId? id, CancellationToken cancellationToken)
+    {
+        if (await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        return await HasChannelAsync(caller, id, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -69,14 +80,17 @@ internal sealed partial class ChannelRpc
     )
     {
         // Only an open channel can void a request. Otherwise a delayed call could still open the channel and be charged after it was reported as unpaid.
-        if (
-            channelsQuery.Requests is [var first, ..]
-            && ToFirstOpen(channelsQuery.Opening, first.ChannelId, caller) is { } open
-            && await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
-            && await AskAsync<PayeeChannelView>(open, cancellationToken).ConfigureAwait(false) is { Refusal.Code: not ErrorCodes.ChannelRefused } failed
-        )
+        if (channelsQuery.Requests is [var first, ..] && ToFirstOpen(channelsQuery.Opening, first.ChannelId, caller) is { } open)
         {
-            throw Unexpected(failed);
+            var mayOpen = await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false);
+            if (mayOpen)
+            {
+                var opened = await AskAsync<PayeeChannelView>(open, cancellationToken).ConfigureAwait(false);
+                if (opened is { Refusal.Code: not ErrorCodes.ChannelRefused })
+                {
+                    throw Unexpected(opened);
+                }
+            }
         }
 
         foreach (var request in channelsQuery.Requests.Take(ChannelLimits.MaxRequestsQueried))

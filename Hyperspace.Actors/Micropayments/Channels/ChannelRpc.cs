@@ -118,10 +118,8 @@ internal sealed partial class ChannelRpc(
         }
 
         var id = ChannelIds.ToId(ChannelIds.Compute(request.Terms));
-        if (
-            !await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
-            && !await HasChannelAsync(caller, id, cancellationToken).ConfigureAwait(false)
-        )
+        var isServed = await ServesPayerAsync(caller, id, cancellationToken).ConfigureAwait(false);
+        if (!isServed)
         {
             return new ChannelReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
         }
@@ -187,7 +185,12 @@ internal sealed partial class ChannelRpc(
         var amount = GetRefund(view, query);
         var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, amount, receipt: null, now);
         var isUnsent = query is { Abandoned: true, HasReceivedMicro: false } && streams.Unsent.TryWithhold(view.ChannelId, query.RequestId);
-        var hasResult = !isUnsent && await CanSendResultAsync(view, query.RequestId).ConfigureAwait(false);
+        var hasResult = false;
+        if (!isUnsent)
+        {
+            hasResult = await CanSendResultAsync(view, query.RequestId).ConfigureAwait(false);
+        }
+
         var command = new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
         {
             IsAbandoned = !view.RequestLost,
@@ -216,11 +219,16 @@ internal sealed partial class ChannelRpc(
     }
 
     // A result's files may have been deleted, so such a result is refunded like one that is gone.
-    private async ValueTask<bool> CanSendResultAsync(PayeeChannelView view, string requestId) =>
-        view.OnChain
-        && !isCapped(view.PayerPeerId)
-        && await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) is { } result
-        && !FileRef.MayContain(result.ContentIsStructured ? result.Content : result.Structured);
+    private async ValueTask<bool> CanSendResultAsync(PayeeChannelView view, string requestId)
+    {
+        if (!view.OnChain || isCapped(view.PayerPeerId))
+        {
+            return false;
+        }
+
+        var result = await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false);
+        return result is not null && !FileRef.MayContain(result.ContentIsStructured ? result.Content : result.Structured);
+    }
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.
     private async Task<IMessage> PayAsync(VoucherPayment payment, PayerId caller, CancellationToken cancellationToken)

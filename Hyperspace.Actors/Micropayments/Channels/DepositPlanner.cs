@@ -53,9 +53,16 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
         var max = targetMicro - state.UnspentMicro;
         var shortfall = priceMicro - Math.Min(state.UnspentMicro, priceMicro);
         var min = Math.Clamp(ChannelLimits.MinRelayedMicro, shortfall, max);
-        var selected = state.Funded
-            ? await CheckAsync(state.Terms!, min).ConfigureAwait(false)
-            : await SelectAsync(state.ChannelKey, offers, min).ConfigureAwait(false);
+        Reply<Source> selected;
+        if (state.Funded)
+        {
+            selected = await CheckAsync(state.Terms!, min).ConfigureAwait(false);
+        }
+        else
+        {
+            selected = await SelectAsync(state.ChannelKey, offers, min).ConfigureAwait(false);
+        }
+
         if (selected.Value is not { } source)
         {
             return selected.Refusal!;
@@ -147,8 +154,12 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
                 return InsufficientFunds(balance, minMicro);
             }
 
-            var refusal = await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false);
-            refusal ??= await CheckGasAsync(escrow, deadline.Token).ConfigureAwait(false);
+            if (await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) is { } unverified)
+            {
+                return unverified;
+            }
+
+            var refusal = await CheckGasAsync(escrow, deadline.Token).ConfigureAwait(false);
             return refusal is null ? new Source(terms, balance) : refusal;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

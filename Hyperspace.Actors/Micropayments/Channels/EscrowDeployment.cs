@@ -97,9 +97,13 @@ public static class EscrowDeployment
             status = await submitter.GetStatusAsync(intentId);
         } while (status is not (null or ChainIntentStatus.Pending));
 
-        if (status is null && await PlanAsync(chain, wallet, cancellationToken) is ({ Exists: true } or { Refusal: not null }) and var plan)
+        if (status is null)
         {
-            return (null, plan.Refusal);
+            var plan = await PlanAsync(chain, wallet, cancellationToken);
+            if (plan is { Exists: true } or { Refusal: not null })
+            {
+                return (null, plan.Refusal);
+            }
         }
 
         var result = await submitter.RunAsync(intentId, chain.ChainId, DeployerAddress, CallData);

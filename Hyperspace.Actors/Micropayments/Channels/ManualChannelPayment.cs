@@ -53,10 +53,17 @@ internal sealed class ManualChannelPayment(
             }
 
             var refusal = await reservation.OpenAsync(send.Amount, send.ChannelKey.ToString()).ConfigureAwait(false);
-            if (!reservation.HasConflict)
+            if (reservation.HasConflict)
             {
-                return refusal ?? await PayAsync(reservation).ConfigureAwait(false);
+                continue;
             }
+
+            if (refusal is not null)
+            {
+                return refusal;
+            }
+
+            return await PayAsync(reservation).ConfigureAwait(false);
         }
     }
 

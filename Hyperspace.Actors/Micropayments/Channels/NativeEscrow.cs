@@ -26,9 +26,16 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
     public Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, CancellationToken cancellationToken) =>
         Escrows.ReadAsync(channel, () => reader.GetChannelAsync(address, ChannelIds.ToBytes(channel.Id), cancellationToken));
 
-    public async Task<EscrowResult> DepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore) =>
-        await _verification.RefuseDepositAsync().ConfigureAwait(false)
-        ?? await SendDepositAsync(channel, depositMicro, newDepositMicro, validBefore).ConfigureAwait(false);
+    public async Task<EscrowResult> DepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore)
+    {
+        var refused = await _verification.RefuseDepositAsync().ConfigureAwait(false);
+        if (refused is not null)
+        {
+            return refused;
+        }
+
+        return await SendDepositAsync(channel, depositMicro, newDepositMicro, validBefore).ConfigureAwait(false);
+    }
 
     public async Task<EscrowResult> ClaimAsync(IReadOnlyList<EscrowClaim> claims)
     {
@@ -68,12 +75,20 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
         var signature = services.Wallet.SignDigest(authorization.ReceiveDigest(token));
 
         // A step that failed can be signed again with a later expiry, which needs a new intent.
-        return depositMicro == 0
-            ? RunAsync(
-                $"open-{channel.Id}-{validBefore}",
-                EscrowCalls.OpenWithAuthorization(terms.Payee.Span, terms.Token.Span, terms.Salt.Span, terms.AuthorizedSigner.Span, authorization, signature)
-            )
-            : RunAsync($"top-up-{channel.Id}-{newDepositMicro}-{validBefore}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
+        if (depositMicro == 0)
+        {
+            var open = EscrowCalls.OpenWithAuthorization(
+                terms.Payee.Span,
+                terms.Token.Span,
+                terms.Salt.Span,
+                terms.AuthorizedSigner.Span,
+                authorization,
+                signature
+            );
+            return RunAsync($"open-{channel.Id}-{validBefore}", open);
+        }
+
+        return RunAsync($"top-up-{channel.Id}-{newDepositMicro}-{validBefore}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
     }
 
     private static string GetIntentId(string operation, EscrowTarget channel, int attempt) => $"{operation}-{channel.Id}{(attempt > 1 ? $"-{attempt}" : "")}";

@@ -89,8 +89,18 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
             return new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id.");
         }
 
+        if (status.IsRefused)
+        {
+            return status.Refusal;
+        }
+
         // A status query voids an unknown ID. Without this empty charge, such a stream would fail only after its first batch.
-        return status.Refusal ?? (IsInArrears ? await MeterAsync(Charged).ConfigureAwait(false) : null);
+        if (IsInArrears)
+        {
+            return await MeterAsync(Charged).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     /// <summary>Accepts a peer's further voucher, and raises the limit.</summary>
@@ -231,7 +241,12 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     private async Task<Refusal?> ChargeAfterAsync(Task previous, Amount total)
     {
         await previous.ConfigureAwait(false);
-        return total > Charged ? await MeterAsync(total).ConfigureAwait(false) : null;
+        if (total > Charged)
+        {
+            return await MeterAsync(total).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     private async Task<Refusal?> MeterAsync(Amount total)

@@ -126,10 +126,14 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
             .Get<ActorKeys.Channels>()
             .AskAsync<object>(new ChannelListActor.CanExpire(id), ChannelLimits.AskTimeout, cancellationToken)
             .ConfigureAwait(false);
-        return decision is ExpiryDecision { IsExpired: true }
-            && await entity
-                .TryDeleteAsync(registry.Get<ActorKeys.PayeeChannels>(), new ExpireChannel(id, entity.SequenceNr), cancellationToken)
-                .ConfigureAwait(false);
+        if (decision is not ExpiryDecision { IsExpired: true })
+        {
+            return false;
+        }
+
+        return await entity
+            .TryDeleteAsync(registry.Get<ActorKeys.PayeeChannels>(), new ExpireChannel(id, entity.SequenceNr), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Persists a decision, and then returns its reply.</summary>
@@ -341,8 +345,16 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
     {
         // A statement buys nothing, so it uses no credit allowance. It can cost its signer nothing, even on a funded channel.
         var needsQuota = _payee.Quotas.IsStranger(statement.PayerId.Value) && State.Decide(statement).Event is not null;
-        var refusal = needsQuota ? await AwaitAsync(_payee.Quotas.StrangerJournal.TakeAsync(RowBytes).AsTask()) : null;
-        return refusal ?? await ReplyAsync(State.Decide(statement));
+        if (needsQuota)
+        {
+            var refusal = await AwaitAsync(_payee.Quotas.StrangerJournal.TakeAsync(RowBytes).AsTask());
+            if (refusal is not null)
+            {
+                return refusal;
+            }
+        }
+
+        return await ReplyAsync(State.Decide(statement));
     }
 
     // Safe to defer: if a crash loses this event, the call counts as lost and can be refunded (ADR-0057).
@@ -352,15 +364,29 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         Machine.Append(decision.Event);
 
         // Another process resends the report until it is persisted.
-        return delivered.AwaitsCommit || Sender.Path.Address.HasGlobalScope ? await Machine.ReplyAsync(decision.Reply) : decision.Reply;
+        var repliesAfterCommit = delivered.AwaitsCommit || Sender.Path.Address.HasGlobalScope;
+        if (repliesAfterCommit)
+        {
+            return await Machine.ReplyAsync(decision.Reply);
+        }
+
+        return decision.Reply;
     }
 
     private async Flow<object> RefundAsync(PayeeChannelCommands.Refund refund)
     {
         // Only the payer's claims are limited. A failure that this peer saw, or a result that it never sent, is always refunded.
         var isClaim = refund is { IsAbandoned: true, IsCanceled: false } && State.Decide(refund).Event is not null;
-        var refusal = isClaim ? await AdmitClaimAsync(refund) : null;
-        return refusal ?? await ReplyAsync(State.Decide(refund));
+        if (isClaim)
+        {
+            var refusal = await AdmitClaimAsync(refund);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
+        }
+
+        return await ReplyAsync(State.Decide(refund));
     }
 
     private async Flow<Refusal?> AdmitClaimAsync(PayeeChannelCommands.Refund claim)

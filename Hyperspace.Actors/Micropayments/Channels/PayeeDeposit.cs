@@ -22,11 +22,14 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     private static readonly TimeSpan PayoutWait = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PayoutPollInterval = TimeSpan.FromSeconds(1);
 
+    // The loop that repeats the close, its current attempt, and the loop that forwards payouts.
     private Flow _closing = Flow.Completed;
     private Flow _closeAttempt = Flow.Completed;
     private Flow _forwarding = Flow.Completed;
+
+    // Escrow reads are numbered as they start. The newest is the successful read with the highest number.
     private long _startedReads;
-    private (long Number, ulong At, EscrowChannel? Escrow) _newest;
+    private (long Number, ulong At, EscrowChannel? Escrow) _newestRead;
 
     // Shared by concurrent first vouchers, which all carry the same opening.
     private Task<Refusal?>? _openingQuota;
@@ -59,27 +62,42 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     public async Flow<object> OpenAsync(PayeeChannelCommands.Open open)
     {
         var isNew = State.Terms is null && ChannelIds.AreWellFormed(open.Terms);
-        var allowance = isNew && open.IsDepositPending ? ChannelListActor.GetStrangerAllowanceAsync(open.PayerPeerId.Value, payee.Quotas, registry) : null;
-        if (allowance is not null && await actor.AwaitAsync(allowance, _ => 0UL) < open.Terms.DepositMicro)
+        if (isNew && open.IsDepositPending)
         {
-            // A stream that started anyway could exhaust the allowance before the deposit is final.
-            return new Refusal(ErrorCodes.ChannelRefused, "Today's credit allowance does not cover the deposit. Open the channel once the deposit is final.");
+            // Only a stranger has an allowance. A stream that started anyway could exhaust it before the deposit is final.
+            var reading = ChannelListActor.GetStrangerAllowanceAsync(open.PayerPeerId.Value, payee.Quotas, registry);
+            var allowanceMicro = await actor.AwaitAsync(reading, failure: _ => 0UL);
+            if (allowanceMicro < open.Terms.DepositMicro)
+            {
+                return new Refusal(
+                    ErrorCodes.ChannelRefused,
+                    "Today's credit allowance does not cover the deposit. Open the channel once the deposit is final."
+                );
+            }
         }
 
-        var isAnnounced = open.RequiresEscrow && open.Terms.Equals(State.Terms) && (!State.OnChain || State.DepositMicro < open.Terms.DepositMicro);
-        var reply = await OpenAsync(
-            isNew || isAnnounced ? open.Terms : null,
-            escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow),
-            open.MustBeFirst
-        );
-        return open.RequiresEscrow && reply is PayeeChannelView { OnChain: false }
-            ? new Refusal(ErrorCodes.ChannelRefused, PayeeChannelState.NotInEscrow)
-            : reply;
+        // The escrow is read for a new channel, and for a known channel whose payer announces a deposit that this peer has not seen yet.
+        var isKnownEscrowChannel = open.RequiresEscrow && open.Terms.Equals(State.Terms);
+        var announcesDeposit = isKnownEscrowChannel && (!State.OnChain || State.DepositMicro < open.Terms.DepositMicro);
+        var termsToRead = isNew || announcesDeposit ? open.Terms : null;
+        var reply = await ReadAndOpenAsync(termsToRead, escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow), open.MustBeFirst);
+        if (open.RequiresEscrow && reply is PayeeChannelView { OnChain: false })
+        {
+            return new Refusal(ErrorCodes.ChannelRefused, PayeeChannelState.NotInEscrow);
+        }
+
+        return reply;
     }
 
-    public async Flow<object> OpenAsync(PayeeChannelCommands.OpenBatch open) =>
-        State.Validate(open, payee.GetMatchingTerms(open.Terms))
-        ?? await OpenAsync(open.Terms, escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow));
+    public async Flow<object> OpenAsync(PayeeChannelCommands.OpenBatch open)
+    {
+        if (State.Validate(open, payee.GetMatchingTerms(open.Terms)) is { } invalid)
+        {
+            return invalid;
+        }
+
+        return await ReadAndOpenAsync(open.Terms, escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow));
+    }
 
     public async Flow<object> OpenAsync(PayeeChannelCommands.OpenOnChain open)
     {
@@ -98,11 +116,13 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
             Token = offer.Token,
             Domain = offer.Domain,
         };
-        return await OpenAsync(State.Terms is null ? terms : null, escrow => State.Decide(open, offer, escrow));
+        var termsToRead = State.Terms is null ? terms : null;
+        return await ReadAndOpenAsync(termsToRead, escrow => State.Decide(open, offer, escrow));
     }
 
     public async Flow<object> TopUpAsync(PayeeChannelCommands.TopUp topUp)
     {
+        // More money in an escrow must show on the chain, and more credit must be admitted.
         Refusal? refusal = null;
         if (State.OnChain && topUp.DepositMicro > State.DepositMicro)
         {
@@ -113,16 +133,36 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
             refusal = await AdmitAsync(topUp.PayerId, State.ToAmount(topUp.DepositMicro));
         }
 
-        return refusal ?? await actor.ReplyAsync(State.Decide(topUp));
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await actor.ReplyAsync(State.Decide(topUp));
     }
 
-    public async Flow<object> RefreshAsync() => await ObserveAsync(State.Terms) ?? await GetAsync();
+    public async Flow<object> RefreshAsync()
+    {
+        var unread = await ObserveAsync(State.Terms);
+        if (unread is not null)
+        {
+            return unread;
+        }
+
+        return await GetAsync();
+    }
 
     public async Flow<object> EndClaimAsync(EarningsCommands.EndClaim end)
     {
         if (end.Refusal is null)
         {
-            return await ObserveAsync(State.Terms, (escrow, at) => State.ObserveClaimed(escrow, end.TransactionHash, at)) ?? await GetAsync();
+            var unread = await ObserveAsync(State.Terms, (escrow, at) => State.ObserveClaimed(escrow, end.TransactionHash, at));
+            if (unread is not null)
+            {
+                return unread;
+            }
+
+            return await GetAsync();
         }
 
         // The error of a pending operation is not persisted, because the operation is repeated for as long as the problem lasts.
@@ -146,7 +186,7 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     public async Flow<Refusal?> ObserveAsync(ChannelTerms? terms, Func<EscrowChannel?, ulong, PayeeDecision>? observe = null)
     {
         var number = ++_startedReads;
-        var at = Now;
+        var startedAt = Now;
         var (escrow, refusal) = await actor.AwaitAsync(ReadAsync(State, terms), e => (null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)));
         if (refusal is not null)
         {
@@ -154,12 +194,18 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         }
 
         // Reads can finish out of order, and an older read could restore a deposit that has been refunded.
-        if (number >= _newest.Number)
+        if (number >= _newestRead.Number)
         {
-            _newest = (number, at, escrow);
+            _newestRead = (number, startedAt, escrow);
         }
 
-        (_, at, escrow) = _newest;
+        Record(_newestRead.Escrow, _newestRead.At, observe);
+        return null;
+    }
+
+    /// <summary>Applies an escrow read to the state, and starts to persist the resulting event.</summary>
+    private void Record(EscrowChannel? escrow, ulong at, Func<EscrowChannel?, ulong, PayeeDecision>? observe)
+    {
         Update(State.Escrow with { ReadAt = at, HasPayoutAddress = State.OnChain && FindPayoutAddress() is not null });
 
         // A close in flight ends the channel, because only its result has the transaction hash.
@@ -171,10 +217,9 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         }
 
         _ = Machine.CommitAsync();
-        return null;
     }
 
-    private Flow<object> GetAsync() => actor.ReplyAsync(State.Decide(new PayeeChannelCommands.Get(State.ChannelId, null)));
+    private Flow<object> GetAsync() => actor.ReplyAsync(State.Decide(new PayeeChannelCommands.Get(State.ChannelId, RequestId: null)));
 
     private void Update(PayeeEscrowState escrow) => Machine.State = State with { Escrow = escrow };
 
@@ -185,25 +230,47 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
             return (null, state.OnChain ? Escrows.NotConfigured(terms!).Refusal : null);
         }
 
-        // Only a new channel verifies the contract. A check that fails later, for example after the token changes its domain, must not hide a withdrawal.
         using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payee.Time);
-        return !state.OnChain && escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token) is { } unverified
-            ? (null, unverified)
-            : await escrow.ReadAsync(new EscrowTarget(state.ChannelId, terms), deadline.Token);
-    }
 
-    /// <summary>Reads the escrow if terms are given, admits a new channel, and then decides again on the current state.</summary>
-    private async Flow<object> OpenAsync(ChannelTerms? terms, Func<EscrowChannel?, PayeeDecision> decide, bool mustBeFirst = false)
-    {
-        var refusal = terms is null ? null : await ObserveAsync(terms);
-        var escrow = _newest.Escrow;
-        if (refusal is null && GetFirstEvent(decide(escrow)) is PayeeChannelEvents.Opened opened)
+        // Only a new channel verifies the contract. A check that fails later, for example after the token changes its domain, must not hide a withdrawal.
+        if (!state.OnChain && escrow.Domain == ChannelDomain.Batch)
         {
-            var credit = new Amount(opened.OnChain ? 0 : opened.Terms.DepositMicro, Currency.Parse(opened.Terms.Currency));
-            refusal = await AdmitAsync(opened.PayerPeerId, credit, mustBeFirst);
+            var unverified = await escrow.VerifyAsync(deadline.Token);
+            if (unverified is not null)
+            {
+                return (null, unverified);
+            }
         }
 
-        return refusal ?? await actor.ReplyAsync(decide(escrow));
+        return await escrow.ReadAsync(new EscrowTarget(state.ChannelId, terms), deadline.Token);
+    }
+
+    /// <summary>Reads the escrow if terms are given, admits a new channel, and replies with the decision.</summary>
+    private async Flow<object> ReadAndOpenAsync(ChannelTerms? termsToRead, Func<EscrowChannel?, PayeeDecision> decide, bool mustBeFirst = false)
+    {
+        if (termsToRead is not null)
+        {
+            var unread = await ObserveAsync(termsToRead);
+            if (unread is not null)
+            {
+                return unread;
+            }
+        }
+
+        // This first decision is not applied. It shows whether a channel would open, whose credit the channel list must admit first.
+        var escrow = _newestRead.Escrow;
+        if (GetFirstEvent(decide(escrow)) is PayeeChannelEvents.Opened opened)
+        {
+            var credit = new Amount(opened.OnChain ? 0 : opened.Terms.DepositMicro, Currency.Parse(opened.Terms.Currency));
+            var unadmitted = await AdmitAsync(opened.PayerPeerId, credit, mustBeFirst);
+            if (unadmitted is not null)
+            {
+                return unadmitted;
+            }
+        }
+
+        // Other messages may have changed the state during the admission, so the decision is made again.
+        return await actor.ReplyAsync(decide(escrow));
     }
 
     private static object? GetFirstEvent(PayeeDecision decision) => decision.Event is ChannelBatch batch ? batch.Events[0] : decision.Event;
@@ -212,9 +279,13 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     private async Flow<Refusal?> AdmitAsync(PayerId payer, Amount credit, bool mustBeFirst = false)
     {
         var needsQuota = !credit.IsZero && payee.Quotas.IsStranger(payer.Value);
-        if (needsQuota && await actor.AwaitAsync(TakeJournalQuotaAsync()) is { } refusal)
+        if (needsQuota)
         {
-            return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
+            var refusal = await actor.AwaitAsync(TakeJournalQuotaAsync());
+            if (refusal is not null)
+            {
+                return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
+            }
         }
 
         return await actor.AskListAsync(new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, credit) { MustBeFirst = mustBeFirst });
@@ -227,6 +298,7 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
             return payee.Quotas.StrangerJournal.TakeAsync(RowsPerTopUp * PayeeChannelActor.RowBytes).AsTask();
         }
 
+        // An opening takes its quota once, so a pending or granted request is reused.
         if (_openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null })
         {
             return _openingQuota;
@@ -252,17 +324,9 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     /// <summary>Submits the final claim to the escrow. Repeating an attempt does not send a second transaction.</summary>
     private async Flow SubmitCloseAsync(PayeeChannelState state)
     {
+        // The close is persisted before its transaction is sent, so that a restart resumes it.
         await Machine.CommitAsync();
-
-        // A refund is signed only together with the full claim. If the deposit was misreported as too low, a refund would give away the rest of the earnings.
-        var claim = state.GetFinalClaim();
-        var closing = payee.Escrows.Find(state.Terms!) switch
-        {
-            null => Task.FromResult(Escrows.NotConfigured(state.Terms!)),
-            var escrow when claim.TotalMicro < state.FinalMicro => escrow.ClaimAsync([claim with { Attempt = state.ClosingAttempts }]),
-            var escrow => escrow.CloseAsync(claim, state.ClosingAttempts),
-        };
-        var result = await actor.AwaitAsync(closing, e => EscrowResult.Pending(e.Message));
+        var result = await actor.AwaitAsync(SendFinalClaimAsync(state), e => EscrowResult.Pending(e.Message));
         if (result.Refusal is null)
         {
             ChannelFaults.Hit(ChannelFaults.PayeeCloseSubmitted);
@@ -280,6 +344,25 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         }
     }
 
+    private Task<EscrowResult> SendFinalClaimAsync(PayeeChannelState state)
+    {
+        var claim = state.GetFinalClaim();
+        if (payee.Escrows.Find(state.Terms!) is not { } escrow)
+        {
+            return Task.FromResult(Escrows.NotConfigured(state.Terms!));
+        }
+
+        // A refund is signed only together with the full claim. If the deposit was misreported as too low, a refund would give away the rest of the earnings.
+        var isPartialClaim = claim.TotalMicro < state.FinalMicro;
+        if (isPartialClaim)
+        {
+            return escrow.ClaimAsync([claim with { Attempt = state.ClosingAttempts }]);
+        }
+
+        return escrow.CloseAsync(claim, state.ClosingAttempts);
+    }
+
+    /// <summary>Returns the configured payout address, or null if there is none or the escrow already pays it.</summary>
     private string? FindPayoutAddress() =>
         payee.Escrows.Find(State.Terms!)?.Chain.PayoutAddress is { } payout && !payout.Span.SequenceEqual(State.Terms!.Payee.Span)
             ? Hex.Encode(payout.Span)
@@ -288,13 +371,14 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     /// <summary>Forwards earnings to the payout address, because our own escrow pays only the wallet. Each transfer has its own persisted ID.</summary>
     private async Flow ForwardAsync()
     {
-        while (State.Escrow.PayoutDueMicro is > 0 and var due)
+        while (State.Escrow.PayoutDueMicro > 0)
         {
             if (State.Escrow.Payout is null && FindPayoutAddress() is { } to)
             {
-                Machine.Append(new PayeeChannelEvents.PayoutBegun(due, to));
+                Machine.Append(new PayeeChannelEvents.PayoutBegun(State.Escrow.PayoutDueMicro, to));
             }
 
+            // The payout is persisted before its transfer is sent, so that a restart repeats the same transfer instead of making another.
             await Machine.CommitAsync();
             var (endedMicro, error) = await actor.AwaitAsync(TransferAsync(State), e => (null, e.Message));
             Update(State.Escrow with { PayoutError = error });
@@ -304,7 +388,7 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
                 await Machine.CommitAsync(new PayeeChannelEvents.PayoutEnded(ended));
             }
 
-            // Each failed transfer adds journal events and can cost gas.
+            // Each failed transfer adds journal events and can cost gas, so the next one waits. Success or new earnings end the wait.
             var pendingDelay = error is null ? PayoutPollInterval : ChannelLimits.CloseRetryDelay;
             var delay = endedMicro is null ? pendingDelay : ChannelLimits.PayoutRetryDelay;
             var settledMicro = State.SettledMicro;
@@ -312,21 +396,27 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         }
     }
 
-    /// <summary>Returns the amount that is no longer due, which is null while the transfer is pending.</summary>
+    /// <summary>Returns the amount that is no longer due, which is null while the transfer is pending and zero if it failed.</summary>
     private async Task<(ulong? EndedMicro, string? Error)> TransferAsync(PayeeChannelState state)
     {
         if (state.Escrow.Payout is not var (micro, to))
         {
+            if (payee.Escrows.Find(state.Terms!) is null)
+            {
+                return (EndedMicro: null, Escrows.NotConfigured(state.Terms!).Refusal!.Message);
+            }
+
             // If the owner has removed the payout address, the earnings stay in the wallet.
-            return payee.Escrows.Find(state.Terms!) is null
-                ? (null, Escrows.NotConfigured(state.Terms!).Refusal!.Message)
-                : (state.Escrow.PayoutDueMicro, null);
+            return (state.Escrow.PayoutDueMicro, Error: null);
         }
 
         var order = new TransferOrder($"payout-{state.ChannelId}-{state.Escrow.Payouts}", state.Terms!.ChainId, Hex.Checksummed(Hex.Parse(to)), micro);
-        var reply = registry.TryGet<ActorKeys.TokenTransfers>(out var transfers)
-            ? await transfers.AskEntityAsync<TokenTransferView>(new TokenTransferCommands.Forward(order), PayoutWait)
-            : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
+        if (!registry.TryGet<ActorKeys.TokenTransfers>(out var transfers))
+        {
+            return (EndedMicro: null, "The peer is still starting.");
+        }
+
+        var reply = await transfers.AskEntityAsync<TokenTransferView>(new TokenTransferCommands.Forward(order), PayoutWait);
         return reply switch
         {
             { Value.Status: TokenTransferStatus.Confirmed } or { Refusal.Code: ErrorCodes.AlreadyServed } => (micro, null),

@@ -48,7 +48,12 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
                 return Machine.ReplyAsync(Busy);
             }
 
-            return command is PayerChannelCommands.Send send ? SendAsync(send) : Payer.Handle(command);
+            if (command is PayerChannelCommands.Send send)
+            {
+                return SendAsync(send);
+            }
+
+            return Payer.Handle(command);
         });
     }
 
@@ -172,11 +177,20 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
         };
 
         // A request that already has a voucher is not paid again, so it needs no budget.
-        var sending =
-            send.SessionId is null || known is not null
-                ? SendAsync(self, pay, isRepeat: known is not null)
-                : new ManualChannelPayment(send, _registry, Payer.Context.Time, id => SendAsync(self, pay with { RequestId = id }, isRepeat: false)).RunAsync();
-        return (await AwaitAsync(sending, _ => Pending)).ToMessage();
+        var needsBudget = send.SessionId is not null && known is null;
+        Task<Reply<PaymentStatus>> sending;
+        if (needsBudget)
+        {
+            var payment = new ManualChannelPayment(send, _registry, Payer.Context.Time, id => SendAsync(self, pay with { RequestId = id }, isRepeat: false));
+            sending = payment.RunAsync();
+        }
+        else
+        {
+            sending = SendAsync(self, pay, isRepeat: known is not null);
+        }
+
+        var reply = await AwaitAsync(sending, _ => Pending);
+        return reply.ToMessage();
     }
 
     private async Task<Reply<PaymentStatus>> SendAsync(IActorRef self, PayerChannelCommands.Pay pay, bool isRepeat)

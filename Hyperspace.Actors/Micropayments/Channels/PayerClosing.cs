@@ -48,9 +48,13 @@ internal sealed class PayerClosing(PayerMachine machine)
     public async Flow<object> CloseAsync(PayerChannelCommands.Close close)
     {
         // A close can complete in the background just before its retry arrives.
-        if (FindView(close.ChannelId) is not { Phase: ChannelPhase.Closed } && await machine.Outcomes.ReconcileAsync() is { } failure)
+        if (FindView(close.ChannelId) is not { Phase: ChannelPhase.Closed })
         {
-            return failure;
+            var failure = await machine.Outcomes.ReconcileAsync();
+            if (failure is not null)
+            {
+                return failure;
+            }
         }
 
         if (FindView(close.ChannelId) is { Phase: ChannelPhase.Closed } closed)
@@ -78,7 +82,12 @@ internal sealed class PayerClosing(PayerMachine machine)
         await machine.UntilAsync(() => !State.UsesEscrow || !machine.Deposits.IsBusy, machine.Context.Timeouts.QueueTimeout);
         var (begun, refusal) = State.Decide(close);
         machine.Append(begun);
-        return refusal ?? await JoinAsync(State.Terms!);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await JoinAsync(State.Terms!);
     }
 
     /// <summary>Returns whether the payee has stopped accepting vouchers for the funded channel, and if so, starts to reclaim the deposit.</summary>
@@ -148,9 +157,13 @@ internal sealed class PayerClosing(PayerMachine machine)
         {
             var attempt = JoinAsync(terms);
             await machine.UntilAsync(() => attempt.IsCompleted || !IsClosing(terms));
-            if (IsClosing(terms) && await attempt is Refusal { Code: ErrorCodes.PeerUnreachable })
+            if (IsClosing(terms))
             {
-                machine.Vouchers.Refuse(new Refusal(ErrorCodes.PeerUnreachable, "Could not reach the payee. Nothing was signed. Try again."));
+                var result = await attempt;
+                if (result is Refusal { Code: ErrorCodes.PeerUnreachable })
+                {
+                    machine.Vouchers.Refuse(new Refusal(ErrorCodes.PeerUnreachable, "Could not reach the payee. Nothing was signed. Try again."));
+                }
             }
 
             // A new payment waits for the next channel, so it ends the backoff.
@@ -166,13 +179,26 @@ internal sealed class PayerClosing(PayerMachine machine)
         var failure = await machine.Outcomes.ReconcileAsync();
         _ = machine.CommitAsync();
         await machine.UntilAsync(() => failure is not null || State.InFlight.IsEmpty || !IsClosing(terms));
-        failure ??= await ClaimRefundsAsync(terms);
+        if (failure is null)
+        {
+            failure = await ClaimRefundsAsync(terms);
+        }
+
         if ((IsClosing(terms) ? State.CurrentChannel : State.FindReplaced(id)) is not { } channel)
         {
             return await machine.ReplyAsync(FindView(id)!);
         }
 
-        var response = failure ?? await SendFinalVoucherAsync(channel);
+        Reply<ChannelReply> response;
+        if (failure is null)
+        {
+            response = await SendFinalVoucherAsync(channel);
+        }
+        else
+        {
+            response = failure;
+        }
+
         ChannelFaults.Hit(ChannelFaults.PayerCloseAnswered);
         if (response.Value is not { } reply)
         {
@@ -253,7 +279,12 @@ internal sealed class PayerClosing(PayerMachine machine)
         }
 
         var corrected = channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro);
-        return corrected == final ? response : await SendAsync(corrected, standing.CallRefundsMicro);
+        if (corrected == final)
+        {
+            return response;
+        }
+
+        return await SendAsync(corrected, standing.CallRefundsMicro);
 
         Flow<Reply<ChannelReply>> SendAsync(ulong micro, ulong refundsMicro) =>
             machine.CallAsync<ChannelReply>(new CloseChannel { Voucher = machine.Context.Sign(channel.Terms, micro), CallRefundsMicro = refundsMicro });
@@ -308,7 +339,12 @@ internal sealed class PayerClosing(PayerMachine machine)
         var read = await machine.RunAsync(new PayerEffect.ReadEscrow(terms));
         var escrow = read as EscrowChannel;
         var step = read is Refusal ? ReclaimStep.Wait : state.DecideReclaim(escrow, PayeeTimeout, machine.Now);
-        var hash = step == ReclaimStep.End ? await machine.RunAsync(new PayerEffect.FindTransaction(terms)) as string : null;
+        string? hash = null;
+        if (step == ReclaimStep.End)
+        {
+            hash = await machine.RunAsync(new PayerEffect.FindTransaction(terms)) as string;
+        }
+
         if (!terms.Equals(State.Reclaimable?.Terms))
         {
             return;

@@ -150,7 +150,12 @@ internal sealed class PayerDeposits(PayerMachine machine)
             return await ExecuteAsync();
         }
 
-        return IsPlanning ? await _planning! : await QueryCreditAsync();
+        if (IsPlanning)
+        {
+            return await _planning!;
+        }
+
+        return await QueryCreditAsync();
     }
 
     /// <summary>Starts to fund a payment with credit. Returns a refusal if that is not possible.</summary>
@@ -185,9 +190,15 @@ internal sealed class PayerDeposits(PayerMachine machine)
     {
         var depositMicro = State.DepositMicro;
         var terms = await QueryTermsAsync();
-        if (terms.IsRefused || IsPending || State.UsesEscrow || State.DepositMicro != depositMicro)
+        if (terms.IsRefused)
         {
-            return terms.Refusal ?? await ExecuteAsync();
+            return terms.Refusal;
+        }
+
+        var hasChannelChanged = IsPending || State.UsesEscrow || State.DepositMicro != depositMicro;
+        if (hasChannelChanged)
+        {
+            return await ExecuteAsync();
         }
 
         var increase = Math.Min(Math.Max(incrementMicro, Context.Options.ChannelDepositMicro), terms.Value.Credit?.RoomMicro ?? 0);
@@ -229,7 +240,18 @@ internal sealed class PayerDeposits(PayerMachine machine)
 
         var (begun, refusal) = State.Decide(topUp);
         machine.Append(begun is not null && State.Funded ? begun with { ValidBefore = NewExpiry } : begun);
-        return refusal ?? await ExecuteAsync() ?? await machine.ReplyAsync(State.ToView());
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        var unfinished = await ExecuteAsync();
+        if (unfinished is not null)
+        {
+            return unfinished;
+        }
+
+        return await machine.ReplyAsync(State.ToView());
     }
 
     /// <summary>Makes or joins one attempt to complete the proposed opening or top-up. Returns null on success, or if there is none.</summary>
@@ -336,16 +358,25 @@ internal sealed class PayerDeposits(PayerMachine machine)
                 : new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Truncate(response.Value.RefusedMessage)}");
         }
 
-        var source = open.ChainId is null ? null : await machine.RunAsync(new PayerEffect.SelectEscrow(offers, open.Deposit.MicroUnits));
-        if (source is Refusal unfunded)
+        if (open.ChainId is not null)
         {
-            return unfunded;
+            var source = await machine.RunAsync(new PayerEffect.SelectEscrow(offers, open.Deposit.MicroUnits));
+            if (source is Refusal unfunded)
+            {
+                return unfunded;
+            }
+
+            terms = (source as DepositPlanner.Source)?.Offer ?? terms;
         }
 
-        terms = (source as DepositPlanner.Source)?.Offer ?? terms;
         var (proposed, refusal) = State.Decide(open, terms, binding, Context.Identity.Wallet.Address.Span, Context.NewSalt(), offers.Credit);
         machine.Append(proposed is { Funded: true } ? proposed with { ValidBefore = NewExpiry } : proposed);
-        return refusal ?? await ExecuteAsync();
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await ExecuteAsync();
     }
 
     private async Flow<Refusal?> AttemptAsync(bool startsOnCredit)
@@ -357,19 +388,42 @@ internal sealed class PayerDeposits(PayerMachine machine)
             return null;
         }
 
+        // The change is persisted before tokens move or the payee learns of it, so that a restart can complete it.
         await machine.CommitAsync();
-        if (!state.IsOpen && await machine.ListAsync() is { } unlisted)
+        if (!state.IsOpen)
         {
-            return unlisted;
+            var unlisted = await machine.ListAsync();
+            if (unlisted is not null)
+            {
+                return unlisted;
+            }
         }
 
-        if (startsOnCredit && state is { IsOpen: false, Funded: true } && await TryStartOnCreditAsync(terms))
+        if (startsOnCredit && state is { IsOpen: false, Funded: true })
         {
-            return null;
+            var hasStarted = await TryStartOnCreditAsync(terms);
+            if (hasStarted)
+            {
+                return null;
+            }
         }
 
-        var deposit = state.UsesEscrow ? await DepositAsync(state) : null;
-        var response = deposit?.Refusal ?? await AnnounceAsync(state);
+        // The deposit comes before its announcement, because the payee looks for it in the escrow.
+        EscrowResult? deposit = null;
+        if (state.UsesEscrow)
+        {
+            deposit = await DepositAsync(state);
+        }
+
+        Reply<ChannelReply> response;
+        if (deposit?.Refusal is { } undeposited)
+        {
+            response = undeposited;
+        }
+        else
+        {
+            response = await AnnounceAsync(state);
+        }
 
         // Reconciliation may have completed the top-up or replaced the channel in the meantime.
         if (!terms.Equals(State.Terms) || (state.IsOpen, state.ToppingUpMicro) != (State.IsOpen, State.ToppingUpMicro))
@@ -413,10 +467,19 @@ internal sealed class PayerDeposits(PayerMachine machine)
         var (from, to) = state is { IsOpen: true, Funded: true } ? (state.DepositMicro, state.ToppingUpMicro) : (0, state.DepositMicro);
 
         // The channel list must know of the deposit first, because it restarts this channel after a crash.
-        var result =
-            await machine.RunAsync(new PayerEffect.UpdateList(state.ToDepositReport())) as Refusal
-            ?? await machine.RunAsync(new PayerEffect.Deposit(state.Terms!, from, to, state.ValidBefore));
-        var evidence = result is EscrowResult { IsFailed: true } ? await machine.RunAsync(new PayerEffect.ReadEscrow(state.Terms!)) : result;
+        var listed = await machine.RunAsync(new PayerEffect.UpdateList(state.ToDepositReport()));
+        if (listed is Refusal unlisted)
+        {
+            return EscrowResult.Pending(unlisted.Message);
+        }
+
+        var result = await machine.RunAsync(new PayerEffect.Deposit(state.Terms!, from, to, state.ValidBefore));
+        var evidence = result;
+        if (result is EscrowResult { IsFailed: true })
+        {
+            evidence = await machine.RunAsync(new PayerEffect.ReadEscrow(state.Terms!));
+        }
+
         return evidence switch
         {
             Refusal unknown => EscrowResult.Pending(unknown.Message),

@@ -20,16 +20,26 @@ internal sealed class PayerHandles(PayerMachine machine)
 
     public async Flow<object> HandleAsync(IChannelHandleCommand command)
     {
-        var refusal = command switch
-        {
-            ChannelHandleCommands.Open open => await ChangeAsync(() => OpenAsync(open)),
-            ChannelHandleCommands.TopUp topUp => await ChangeAsync(() => TopUpAsync(topUp)),
-            ChannelHandleCommands.Close close => await CloseAsync(close),
-            ChannelHandleCommands.Get get => State.CheckHandleAccess(get.Handle, get.TokenId),
-            _ => null,
-        };
+        var refusal = await ExecuteAsync(command);
         object view = State.FindHandle(command.Handle) is { } handle ? State.ToView(handle) : PayerChannelState.NotOpen;
         return await machine.ReplyAsync(refusal ?? view);
+    }
+
+    private async Flow<Refusal?> ExecuteAsync(IChannelHandleCommand command)
+    {
+        switch (command)
+        {
+            case ChannelHandleCommands.Open open:
+                return await ChangeAsync(() => OpenAsync(open));
+            case ChannelHandleCommands.TopUp topUp:
+                return await ChangeAsync(() => TopUpAsync(topUp));
+            case ChannelHandleCommands.Close close:
+                return await CloseAsync(close);
+            case ChannelHandleCommands.Get get:
+                return State.CheckHandleAccess(get.Handle, get.TokenId);
+            default:
+                return null;
+        }
     }
 
     private async Flow<Refusal?> ChangeAsync(Func<Flow<Refusal?>> change)
@@ -61,9 +71,16 @@ internal sealed class PayerHandles(PayerMachine machine)
         var micro = open.Budget.MicroUnits;
         var hasDeposit = open.ChainId is not null;
         var canShare = State.IsOpen && micro > 0 && (!hasDeposit || (State.Funded && State.Terms!.ChainId == open.ChainId));
-        var refusal = canShare
-            ? await CoverAsync(micro, micro, hasDeposit)
-            : await machine.Deposits.OpenAsync(new(open.ChannelKey, open.Budget, open.ChainId) { TokenId = open.TokenId }) as Refusal;
+        Refusal? refusal;
+        if (canShare)
+        {
+            refusal = await CoverAsync(budgetMicro: micro, addedMicro: micro, hasDeposit);
+        }
+        else
+        {
+            refusal = await machine.Deposits.OpenAsync(new(open.ChannelKey, open.Budget, open.ChainId) { TokenId = open.TokenId }) as Refusal;
+        }
+
         if (refusal is null && State.IsOpen)
         {
             machine.Append(new ChannelHandle(open.Handle, State.ToView().ChannelId!.Value, micro, hasDeposit, open.TokenId));
@@ -124,11 +141,25 @@ internal sealed class PayerHandles(PayerMachine machine)
         await machine.UntilAsync(() => State.GetInFlightMicro(handle) == 0, Timeout);
 
         // Closing a credit channel would move no money, and would end the refunds of running calls. A token pays no gas.
-        return close.TokenId is null && IsDepositUnused(handle.ChannelId) ? await ChangeAsync(() => ReturnDepositAsync(handle.ChannelId)) : null;
+        var returnsDeposit = close.TokenId is null && IsDepositUnused(handle.ChannelId);
+        if (!returnsDeposit)
+        {
+            return null;
+        }
+
+        return await ChangeAsync(() => ReturnDepositAsync(handle.ChannelId));
     }
 
-    private async Flow<Refusal?> ReturnDepositAsync(ChannelId id) =>
-        IsDepositUnused(id) ? await machine.Closing.CloseAsync(new(State.ChannelKey, id)) as Refusal : null;
+    private async Flow<Refusal?> ReturnDepositAsync(ChannelId id)
+    {
+        // The deposit may have come into use while this change waited for its turn.
+        if (!IsDepositUnused(id))
+        {
+            return null;
+        }
+
+        return await machine.Closing.CloseAsync(new(State.ChannelKey, id)) as Refusal;
+    }
 
     private bool IsDepositUnused(ChannelId id) =>
         State is { Funded: true, IsClosing: false, InFlight.IsEmpty: true }

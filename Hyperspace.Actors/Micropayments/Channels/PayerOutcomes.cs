@@ -280,7 +280,13 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             }
         }
 
-        var standing = IsReconciled ? (await machine.CallAsync<ChannelStanding>(query)).Value : null;
+        ChannelStanding? standing = null;
+        if (IsReconciled)
+        {
+            var response = await machine.CallAsync<ChannelStanding>(query);
+            standing = response.Value;
+        }
+
         _ = RecordAsync(query, standing, sessionId, standing?.CallRefundsMicro);
         return standing is not null;
     }
@@ -336,10 +342,19 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         var current = channels.Find(channel => State.IsCurrentChannel(channel.Standing))?.Standing;
-        var closingHash = State.Funded && current is { Closed: true } ? await machine.RunAsync(new PayerEffect.FindTransaction(State.Terms!)) as string : null;
-        if (reply.Channels.Count > 0 && await machine.ListAsync() is { } unlisted)
+        string? closingHash = null;
+        if (State.Funded && current is { Closed: true })
         {
-            return unlisted;
+            closingHash = await machine.RunAsync(new PayerEffect.FindTransaction(State.Terms!)) as string;
+        }
+
+        if (reply.Channels.Count > 0)
+        {
+            var unlisted = await machine.ListAsync();
+            if (unlisted is not null)
+            {
+                return unlisted;
+            }
         }
 
         if (current is not null && AwaitMissedRefunds(new ChannelStanding(current) { RequestRunning = reply.Requests.Any(status => status.RequestRunning) }))
@@ -382,7 +397,12 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         foreach (var channel in reply.Channels.Take(ChannelLimits.MaxChannelsReported))
         {
             // Deposits are read from the chain instead of trusting the payee. An unreadable earlier channel is checked again after the next restart.
-            var escrow = State.RequiresEscrowCheck(channel) ? await machine.RunAsync(new PayerEffect.ReadEscrow(channel.Terms)) : null;
+            object? escrow = null;
+            if (State.RequiresEscrowCheck(channel))
+            {
+                escrow = await machine.RunAsync(new PayerEffect.ReadEscrow(channel.Terms));
+            }
+
             if (escrow is null)
             {
                 channels.Add(channel);

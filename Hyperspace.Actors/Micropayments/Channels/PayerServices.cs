@@ -73,25 +73,39 @@ internal sealed class PayerServices(
             sessions.Tell(new SessionCommands.CheckRefund(refund.SessionId, refund.RequestId), ActorRefs.Nobody);
         }
 
-        var result = effect switch
-        {
-            PayerEffect.Call e => await RunAsync(CallAsync(key, e.Request)),
-            PayerEffect.UpdateList e => await RunAsync(registry.Get<ActorKeys.Channels>().AskEntityAsync<ChannelListed>(e.Command, ChannelLimits.AskTimeout)),
-            PayerEffect.Refill e => await actor.AwaitAsync(spending.RefillAsync(e.Micro), ToRefusal),
-            PayerEffect.Plan e => await RunAsync(_planner.PlanAsync(e.State, e.Offers, e.PriceMicro, e.TargetMicro)),
-            PayerEffect.SelectEscrow e => await RunAsync(_planner.SelectAsync(key, e.Offers, e.Micro)),
-            PayerEffect.Deposit e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.DepositAsync(to, e.FromMicro, e.ToMicro, e.ValidBefore))),
-            PayerEffect.Withdraw { IsStart: true } e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.StartWithdrawalAsync(to, e.Attempt))),
-            PayerEffect.Withdraw e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.FinishWithdrawalAsync(to, e.Attempt))),
-            PayerEffect.ReadEscrow e => ToResult(await actor.AwaitAsync(ReadAsync(e.Terms), error => (null, ToRefusal(error)))),
-
-            // The hash is informational, and some nodes serve no logs.
-            PayerEffect.FindTransaction e when nodes?.FindNode(e.Terms.ChainId) is { } node => await actor.AwaitAsync(FindTransactionAsync(node, e.Terms), _ =>
-                null
-            ),
-            _ => null,
-        };
+        var result = await GetResultAsync(actor, key, effect);
         effect.Result.Complete(result ?? effect);
+    }
+
+    /// <summary>Performs an effect's I/O. Returns null if the effect has no result.</summary>
+    private async Flow<object?> GetResultAsync(PayerChannelActor actor, ChannelKey key, PayerEffect effect)
+    {
+        switch (effect)
+        {
+            case PayerEffect.Call e:
+                return await RunAsync(CallAsync(key, e.Request));
+            case PayerEffect.UpdateList e:
+                return await RunAsync(registry.Get<ActorKeys.Channels>().AskEntityAsync<ChannelListed>(e.Command, ChannelLimits.AskTimeout));
+            case PayerEffect.Refill e:
+                return await actor.AwaitAsync(spending.RefillAsync(e.Micro), ToRefusal);
+            case PayerEffect.Plan e:
+                return await RunAsync(_planner.PlanAsync(e.State, e.Offers, e.PriceMicro, e.TargetMicro));
+            case PayerEffect.SelectEscrow e:
+                return await RunAsync(_planner.SelectAsync(key, e.Offers, e.Micro));
+            case PayerEffect.Deposit e:
+                return await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.DepositAsync(to, e.FromMicro, e.ToMicro, e.ValidBefore)));
+            case PayerEffect.Withdraw { IsStart: true } e:
+                return await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.StartWithdrawalAsync(to, e.Attempt)));
+            case PayerEffect.Withdraw e:
+                return await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.FinishWithdrawalAsync(to, e.Attempt)));
+            case PayerEffect.ReadEscrow e:
+                return ToResult(await actor.AwaitAsync(ReadAsync(e.Terms), error => (null, ToRefusal(error))));
+            case PayerEffect.FindTransaction e when nodes?.FindNode(e.Terms.ChainId) is { } node:
+                // The hash is informational, and some nodes serve no logs.
+                return await actor.AwaitAsync(FindTransactionAsync(node, e.Terms), failure: _ => null);
+            default:
+                return null;
+        }
 
         static Refusal ToRefusal(Exception e) => new(ErrorCodes.Internal, e.Message);
 
@@ -121,8 +135,11 @@ internal sealed class PayerServices(
     private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(ChannelTerms terms)
     {
         using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payer.Time);
-        return escrows.Find(terms) is { } escrow
-            ? await escrow.ReadAsync(EscrowTarget.FromTerms(terms), deadline.Token)
-            : (null, Escrows.NotConfigured(terms).Refusal);
+        if (escrows.Find(terms) is not { } escrow)
+        {
+            return (null, Escrows.NotConfigured(terms).Refusal);
+        }
+
+        return await escrow.ReadAsync(EscrowTarget.FromTerms(terms), deadline.Token);
     }
 }

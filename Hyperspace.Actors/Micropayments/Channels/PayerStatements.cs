@@ -39,7 +39,12 @@ internal sealed class PayerStatements(PayerMachine machine)
             await SendOlderAsync();
         }
 
-        var differences = HasChannels ? await CompareOnceAsync(compare.PaidMicro) : [];
+        List<LedgerDifference> differences = [];
+        if (HasChannels)
+        {
+            differences = await CompareOnceAsync(compare.PaidMicro);
+        }
+
         if (_retrying.IsCompleted)
         {
             _retrying = RetryAsync();

@@ -55,7 +55,12 @@ internal sealed class PayerVouchers(PayerMachine machine)
             decision = await payment.Decision;
         }
 
-        return decision is PayDecision.Refuse refuse ? refuse.Refusal : await GetAsync(pay.RequestId);
+        if (decision is PayDecision.Refuse refuse)
+        {
+            return refuse.Refusal;
+        }
+
+        return await GetAsync(pay.RequestId);
     }
 
     /// <summary>Signs the latest voucher that was issued for a request. No other method signs a payment.</summary>
@@ -217,8 +222,15 @@ internal sealed class PayerVouchers(PayerMachine machine)
         }
     }
 
-    private Flow<object?> FundAsync(ulong priceMicro, bool isStream, bool startsNoDeposit) =>
-        startsNoDeposit && machine.Deposits.IsAutomatic ? machine.Deposits.FundTokenAsync() : machine.Deposits.FundAsync(priceMicro, isStream);
+    private Flow<object?> FundAsync(ulong priceMicro, bool isStream, bool startsNoDeposit)
+    {
+        if (startsNoDeposit && machine.Deposits.IsAutomatic)
+        {
+            return machine.Deposits.FundTokenAsync();
+        }
+
+        return machine.Deposits.FundAsync(priceMicro, isStream);
+    }
 
     // The payment stays in the queue, where it can still be canceled.
     private Flow<bool> RefillAsync(PayerChannelCommands.Pay pay) =>

@@ -146,7 +146,17 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         EndAsync(Free, id => new SessionCommands.Release(id, Id, CreateStep(Free, null, null) with { Input = null }) { IsDeferred = true });
 
     /// <summary>Records an operation that failed before the reservation was opened. Returns the session's refusal, or else <paramref name="reason"/>.</summary>
-    public async Task<Refusal> RejectAsync(Refusal reason) => await OpenAsync().ConfigureAwait(false) ?? await ReleaseAsync(reason).ConfigureAwait(false);
+    public async Task<Refusal> RejectAsync(Refusal reason)
+    {
+        // The reservation is opened only so that its release records the failure in the trace.
+        var refusal = await OpenAsync().ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await ReleaseAsync(reason).ConfigureAwait(false);
+    }
 
     /// <summary>Leaves a payment with an unknown outcome to the session, which polls the channel, also after a restart.</summary>
     public Task HandOverAsync()
@@ -190,9 +200,13 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
 
         // A session that restarts, for example after a failed write, forgets the reservations of free operations.
         var mayBeForgotten = reply.Refusal?.Code == ErrorCodes.Conflict && cost.IsZero && IdempotencyKey is null;
-        if (mayBeForgotten && await OpenAsync().ConfigureAwait(false) is null)
+        if (mayBeForgotten)
         {
-            reply = await AskAsync<SessionView>(end).ConfigureAwait(false);
+            var refusal = await OpenAsync().ConfigureAwait(false);
+            if (refusal is null)
+            {
+                reply = await AskAsync<SessionView>(end).ConfigureAwait(false);
+            }
         }
 
         Unlist();
