@@ -76,7 +76,16 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
         var offer = FileOffer.Parser.ParsePayload(call.Payload.Span);
         var files = offer.Files.Take(FileLimits.MaxFiles + 1).Select(file => new FileRef(file.Hash, file.Size)).ToList();
         var refusal = await admit(call.Caller, offer.Tool, FileStore.Measure(files), stop).ConfigureAwait(false);
-        var fetching = refusal is null ? FetchAllAsync(call.Caller, files, FileSource.StrangersRequest, stop) : Task.FromResult<Refusal?>(refusal);
+        Task<Refusal?> fetching;
+        if (refusal is null)
+        {
+            fetching = FetchAllAsync(call.Caller, files, FileSource.StrangersRequest, stop);
+        }
+        else
+        {
+            fetching = Task.FromResult<Refusal?>(refusal);
+        }
+
         while (!await WaitAsync(fetching).ConfigureAwait(false))
         {
             yield return new ToolRefused().ToByteArray();
@@ -180,17 +189,25 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
 
         using var pin = store.Pin(files);
         var source = peer.Directory.IsTrusted(sender.ToString()) ? FileSource.Trusted : ifStranger;
-        var refusal = store.ValidateSize(FileStore.Measure(files));
+        if (store.ValidateSize(FileStore.Measure(files)) is { } tooLarge)
+        {
+            return tooLarge;
+        }
+
         try
         {
-            refusal ??= await FetchInWindowAsync(sender, files, source, stop).ConfigureAwait(false);
+            var failure = await FetchInWindowAsync(sender, files, source, stop).ConfigureAwait(false);
+            if (failure is not null)
+            {
+                return failure;
+            }
         }
         catch (OperationCanceledException e)
         {
             return Explain(e);
         }
 
-        return refusal ?? await store.GrantAsync(files, FileHolder.Peer(sender.ToString())).ConfigureAwait(false);
+        return await store.GrantAsync(files, FileHolder.Peer(sender.ToString())).ConfigureAwait(false);
     }
 
     private async Task<Refusal?> FetchInWindowAsync(PeerId sender, IEnumerable<FileRef> files, FileSource source, CancellationToken stop)
@@ -234,8 +251,19 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
 
             var begun = store.BeginWrite(source, Math.Max(0, file.Size));
             using var writer = begun.Value;
-            var refusal = begun.Refusal ?? await CopyAsync(sender, file, writer!).ConfigureAwait(false);
-            return refusal ?? (await writer!.CommitAsync(holder).ConfigureAwait(false)).Refusal;
+            if (begun.IsRefused)
+            {
+                return begun.Refusal;
+            }
+
+            var failure = await CopyAsync(sender, file, writer!).ConfigureAwait(false);
+            if (failure is not null)
+            {
+                return failure;
+            }
+
+            var committed = await writer!.CommitAsync(holder).ConfigureAwait(false);
+            return committed.Refusal;
         }
         catch (Exception e) when (FileStore.IsStorageFailure(e) || e is ObjectDisposedException)
         {

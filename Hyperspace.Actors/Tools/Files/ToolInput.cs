@@ -39,10 +39,15 @@ internal sealed class ToolInput(FileStore store, IToolRunner runner, StringFiles
         foreach (var (path, node) in Walk("", json).ToList())
         {
             var file = node.ContainsKey(FileRef.Key) ? FileRef.Parse(JsonSerializer.SerializeToElement(node)) : null;
+            if (file is null)
+            {
+                continue;
+            }
 
             // A message can be a file itself.
             var isMessage = path == "/message" && (runner.AttachesFiles || runner is AgentRunner);
-            if (file is not null && await ConvertAsync(node, file, isMessage ? null : strings.Find(path)).ConfigureAwait(false) is { } refusal)
+            var form = isMessage ? null : strings.Find(path);
+            if (await ConvertAsync(node, file, form).ConfigureAwait(false) is { } refusal)
             {
                 return refusal;
             }
@@ -76,7 +81,12 @@ internal sealed class ToolInput(FileStore store, IToolRunner runner, StringFiles
 
         // A repeated reference is embedded again, so it counts again.
         _bytes += file.Size;
-        var read = ValidateSize(_bytes) ?? await store.ReadAsync(file).ConfigureAwait(false);
+        if (ValidateSize(_bytes) is { } tooLarge)
+        {
+            return tooLarge;
+        }
+
+        var read = await store.ReadAsync(file).ConfigureAwait(false);
         if (read.IsRefused)
         {
             return read.Refusal;

@@ -37,16 +37,17 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
         try
         {
             // A declined call still counts for its follower, which would otherwise always look idle.
-            var result = worker.Equals(cluster.Outbound.Self)
-                ? null
-                : await TryRunAsync(
-                        worker,
-                        new(call!.Key.Caller, call.Key.RequestId, definition.Name, configuration, parameters, cluster.Version),
-                        call,
-                        cancellationToken
-                    )
-                    .ConfigureAwait(false);
-            return result ?? await local.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
+            if (!worker.Equals(cluster.Outbound.Self))
+            {
+                var run = new RunTool(call!.Key.Caller, call.Key.RequestId, definition.Name, configuration, parameters, cluster.Version);
+                var result = await TryRunAsync(worker, run, call, cancellationToken).ConfigureAwait(false);
+                if (result is not null)
+                {
+                    return result;
+                }
+            }
+
+            return await local.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
         }
         finally
         {

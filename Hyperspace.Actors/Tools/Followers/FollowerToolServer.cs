@@ -43,14 +43,14 @@ internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalo
         // Only a journaled payment keeps a call from running in two processes, or under a former leader. Free calls are therefore declined.
         var request = InvocationRouter.ReadHeader(call);
         using var inFlight = cluster.Inbound.TryBegin();
-        if (
-            inFlight is null
-            || !cluster.MaySell
-            || request.Voucher is null
-            || request.Seller != catalog.Self.ToString()
-            || !MayBuy(call.Caller.ToString(), request.Tool)
-            || await FindReadyToolAsync(request.Tool, stop).ConfigureAwait(false) is not { Definition.Price.IsZero: false }
-        )
+        var maySell = inFlight is not null && cluster.MaySell && request.Voucher is not null && request.Seller == catalog.Self.ToString();
+        if (!maySell || !MayBuy(call.Caller.ToString(), request.Tool))
+        {
+            yield break;
+        }
+
+        var tool = await FindReadyToolAsync(request.Tool, stop).ConfigureAwait(false);
+        if (tool is not { Definition.Price.IsZero: false })
         {
             yield break;
         }
@@ -83,23 +83,28 @@ internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalo
     /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
     public async IAsyncEnumerable<object> RunAsync(RunTool run, [EnumeratorCancellation] CancellationToken stop)
     {
-        if (
-            cluster.Version.Includes(run.Version)
-            && await FindReadyToolAsync(run.Tool, stop).ConfigureAwait(false) is { } tool
-            && tool.Provider.Configuration == run.Configuration
-        )
+        if (!cluster.Version.Includes(run.Version))
         {
-            var started = peer.Time.GetTimestamp();
-            var progress = new ProgressReports(peer.Time);
-            var call = new PricedCall(new(run.Caller, run.RequestId), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
-            var running = catalog.Runners.GetRunner(tool.Provider).RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop);
-            while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)
-            {
-                yield return report;
-            }
-
-            yield return new ToolRan((await running.ConfigureAwait(false)).ToOutcome(peer.Time.GetElapsedTime(started)));
+            yield break;
         }
+
+        var tool = await FindReadyToolAsync(run.Tool, stop).ConfigureAwait(false);
+        if (tool is null || tool.Provider.Configuration != run.Configuration)
+        {
+            yield break;
+        }
+
+        var started = peer.Time.GetTimestamp();
+        var progress = new ProgressReports(peer.Time);
+        var call = new PricedCall(new(run.Caller, run.RequestId), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
+        var running = catalog.Runners.GetRunner(tool.Provider).RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop);
+        while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)
+        {
+            yield return report;
+        }
+
+        var result = await running.ConfigureAwait(false);
+        yield return new ToolRan(result.ToOutcome(peer.Time.GetElapsedTime(started)));
     }
 
     /// <summary>Returns what this follower offers to strangers.</summary>

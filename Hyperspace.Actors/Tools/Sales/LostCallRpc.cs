@@ -83,7 +83,12 @@ internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
             return new();
         }
 
-        var outcome = view.RequestRefund is null ? await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) : null;
+        ToolOutcome? outcome = null;
+        if (view.RequestRefund is null)
+        {
+            outcome = await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false);
+        }
+
         var standing = ChannelRpc.ToStanding(view);
         standing.RequestOutcome = outcome is not null && TryKeepFiles(outcome, caller) ? outcome.ToByteString() : ByteString.Empty;
         standing.RequestClaimable = view.RequestClaimable && seller.Peer.Options.RefundsFailedCalls;

@@ -53,9 +53,14 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
 
     public override async ValueTask<Refusal?> AcceptAsync(bool isRetry)
     {
-        if (isRetry && !await WasAcceptedAsync().ConfigureAwait(false))
+        if (isRetry)
         {
-            return (await base.ReplayAsync(null).ConfigureAwait(false)).Refusal;
+            var wasAccepted = await WasAcceptedAsync().ConfigureAwait(false);
+            if (!wasAccepted)
+            {
+                var replayed = await base.ReplayAsync(stored: null).ConfigureAwait(false);
+                return replayed.Refusal;
+            }
         }
 
         await seller.Channels.OpenChannelAsync(request.Opening, request.Voucher, Payer).ConfigureAwait(false);
@@ -78,7 +83,11 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         }
 
         IsRetry = accepted.IsDuplicate;
-        IsUsed = IsRetry && await IsUsedUpAsync(accepted).ConfigureAwait(false);
+        if (IsRetry)
+        {
+            IsUsed = await IsUsedUpAsync(accepted).ConfigureAwait(false);
+        }
+
         _receipt = seller.SealReceipt(order.Caller!, RequestId, order.Tool?.Definition, Authorized);
         Confirmation = PaidStreams.ToWire(accepted, request.Voucher, RequestId, UnsafeByteOperations.UnsafeWrap(_receipt.Bytes));
         return null;

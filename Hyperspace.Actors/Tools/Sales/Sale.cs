@@ -90,10 +90,21 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var isRunning = false;
         try
         {
-            var refusal = isKnown ? order.Refusal : await ValidateAsync(hasShare: share is not null, cancellationToken).ConfigureAwait(false);
-            if (refusal is not null && !isKnown && !await WasPaidAsync().ConfigureAwait(false))
+            // A new call is checked before its payment is accepted, so that a refusal costs nothing.
+            var refusal = order.Refusal;
+            if (!isKnown)
             {
-                return refusal;
+                refusal = await ValidateAsync(hasShare: share is not null, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (refusal is not null && !isKnown)
+            {
+                // A call that was paid earlier is still owed its result or its refund.
+                var wasPaid = await WasPaidAsync().ConfigureAwait(false);
+                if (!wasPaid)
+                {
+                    return refusal;
+                }
             }
 
             if (await payment.AcceptAsync(isRetry: isKnown || refusal is not null).ConfigureAwait(false) is { } unpaid)
@@ -172,18 +183,22 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         var refusal = await seller.PrepareAsync(order, payment.Account, cancellationToken).ConfigureAwait(false);
-        if (refusal is null && !order.Cancels && await TakeSlotAsync(cancellationToken).ConfigureAwait(false) is { } busy)
+        if (refusal is null && !order.Cancels)
         {
-            return busy;
+            var busy = await TakeSlotAsync(cancellationToken).ConfigureAwait(false);
+            if (busy is not null)
+            {
+                return busy;
+            }
         }
 
-        if (!IsPaid)
+        if (refusal is null && !IsPaid)
         {
-            refusal ??= await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
+            refusal = await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
         }
-        else if (!hasShare)
+        else if (refusal is null && !hasShare)
         {
-            refusal ??= Full;
+            refusal = Full;
         }
 
         // An HTTP client must not mistake the tool's state for an error in its request.
@@ -201,17 +216,31 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
         var taken = await seller.TakeSlotAsync(order, payment, cancellationToken).ConfigureAwait(false);
         _slot = taken.Value;
+        if (taken.IsRefused)
+        {
+            return taken.Refusal;
+        }
 
         // The pause is enforced only here, so every accepted call that fails is refunded.
-        return taken.Refusal ?? (seller.Refunds.TryStart(new(payment.Account), order.Name) ? null : RefundThrottle.Paused);
+        var mayStart = seller.Refunds.TryStart(new(payment.Account), order.Name);
+        return mayStart ? null : RefundThrottle.Paused;
     }
 
-    private async Task<bool> WasPaidAsync() =>
-        IsPaid
-        && (
-            await payment.WasAcceptedAsync().ConfigureAwait(false)
-            || (await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false)).Outcome is not null
-        );
+    private async Task<bool> WasPaidAsync()
+    {
+        if (!IsPaid)
+        {
+            return false;
+        }
+
+        if (await payment.WasAcceptedAsync().ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        var stored = await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false);
+        return stored.Outcome is not null;
+    }
 
     private Refusal? Join(Sale running)
     {
@@ -238,17 +267,24 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         try
         {
-            var (stored, isConflict) = payment.IsRetry
-                ? await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false)
-                : seller.Results.Find(Key, _fingerprint);
-            if (isConflict)
+            (ToolOutcome? Outcome, bool IsConflict) stored;
+            if (payment.IsRetry)
+            {
+                stored = await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false);
+            }
+            else
+            {
+                stored = seller.Results.Find(Key, _fingerprint);
+            }
+
+            if (stored.IsConflict)
             {
                 return Conflict;
             }
 
-            if (stored is not null || payment.IsUsed)
+            if (stored.Outcome is not null || payment.IsUsed)
             {
-                return await payment.ReplayAsync(stored).ConfigureAwait(false);
+                return await payment.ReplayAsync(stored.Outcome).ConfigureAwait(false);
             }
 
             ToolOutcome outcome;
@@ -297,7 +333,13 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             outcome = await payment.RefundAsync(new FailedCall(outcome, cost, isCanceled, Store)).ConfigureAwait(false);
         }
 
-        var unpaid = outcome.Refund.IsEmpty ? await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false) : null;
+        Refusal? unpaid = null;
+        if (outcome.Refund.IsEmpty)
+        {
+            unpaid = await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false);
+        }
+
+        // The outcome is cached only after the settlement, so that a retry cannot receive a result whose payment failed.
         var isAbandoned = !outcome.Ok && caller is { IsCancellationRequested: true };
         if (unpaid is null && payment.IsFinal(outcome) && !isAbandoned)
         {
@@ -363,13 +405,27 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         ToolRunResult run;
         try
         {
-            var running = Tool.Definition.Streams ? MeteredCall.RunAsync(Tool.Definition, ReadTokensAsync, Time, stop) : CallAsync(stop);
-            if (limit is not null && await Task.WhenAny(running, _canceled.Task).ConfigureAwait(false) != running)
+            Task<ToolRunResult> running;
+            if (Tool.Definition.Streams)
             {
-                await limit.CancelAsync().ConfigureAwait(false);
+                running = MeteredCall.RunAsync(Tool.Definition, ReadTokensAsync, Time, stop);
+            }
+            else
+            {
+                running = CallAsync(stop);
             }
 
-            run = await seller.DeliverFilesAsync(order, await running.ConfigureAwait(false)).ConfigureAwait(false);
+            if (limit is not null)
+            {
+                var first = await Task.WhenAny(running, _canceled.Task).ConfigureAwait(false);
+                if (first != running)
+                {
+                    await limit.CancelAsync().ConfigureAwait(false);
+                }
+            }
+
+            var finished = await running.ConfigureAwait(false);
+            run = await seller.DeliverFilesAsync(order, finished).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {

@@ -157,8 +157,13 @@ internal sealed class Seller(
             { Definition.Streams: true } when !streams => new(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."),
             _ => Catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) ?? this.ValidateFiles(parameters, caller),
         };
-        refusal = refusal is null ? null : await Catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false) ?? refusal;
-        return new ToolOrder(name, parameters, caller, refusal is null ? tool : null, refusal);
+        if (refusal is null)
+        {
+            return new ToolOrder(name, parameters, caller, tool, Refusal: null);
+        }
+
+        var block = await Catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false);
+        return new ToolOrder(name, parameters, caller, Tool: null, block ?? refusal);
     }
 
     /// <summary>Checks that an order is valid and its tool can run now, before any payment is accepted. Returns a refusal, or null.</summary>
@@ -181,17 +186,29 @@ internal sealed class Seller(
             refusal ??= Files?.ValidateStrangersQuota();
         }
 
-        return refusal ?? await Backends.AdmitAsync(tool, caller ?? order.Caller?.ToString()).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await Backends.AdmitAsync(tool, caller ?? order.Caller?.ToString()).ConfigureAwait(false);
     }
 
     /// <summary>Takes the slot for a valid order. A peer waits in its own queue, so only an HTTP buyer waits here.</summary>
-    public async ValueTask<Reply<Slot>> TakeSlotAsync(ToolOrder order, Payment payment, CancellationToken cancellationToken) =>
-        Slots.Find(order.Name, order.Tool!.Provider) switch
+    public async ValueTask<Reply<Slot>> TakeSlotAsync(ToolOrder order, Payment payment, CancellationToken cancellationToken)
+    {
+        if (Slots.Find(order.Name, order.Tool!.Provider) is not { } pool)
         {
-            null => Slot.None,
-            var pool when order.Caller is null => await WaitForSlotAsync(pool, payment, cancellationToken).ConfigureAwait(false),
-            var pool => pool.Take(payment.Account, IsStranger(payment.Account)),
-        };
+            return Slot.None;
+        }
+
+        if (order.Caller is null)
+        {
+            return await WaitForSlotAsync(pool, payment, cancellationToken).ConfigureAwait(false);
+        }
+
+        return pool.Take(payment.Account, IsStranger(payment.Account));
+    }
 
     /// <summary>Waits for an HTTP buyer's slot. At least half of the time until its payment expires is left for the run.</summary>
     public Task<Reply<Slot>> WaitForSlotAsync(SlotPool pool, Payment payment, CancellationToken cancellationToken) =>

@@ -47,7 +47,11 @@ internal static class SoldFiles
         using var pin = store.Pin(files);
         var (bytes, max) = (FileStore.Measure(files), order.MaxFileBytes ?? FileLimits.MaxInlineBytes);
         var refusal = await store.GrantAsync(files, FileHolder.Call(order.ResultTag)).ConfigureAwait(false);
-        refusal ??= order.Caller is null || seller.IsStranger(order.Caller.ToString()) ? store.ChargeStrangers(files) : null;
+        if (refusal is null && (order.Caller is null || seller.IsStranger(order.Caller.ToString())))
+        {
+            refusal = store.ChargeStrangers(files);
+        }
+
         if (bytes > max)
         {
             refusal = new(ErrorCodes.TooLarge, $"The result's files have {bytes} bytes, but the caller accepts at most {max}. Request less data, or a link.");
@@ -60,7 +64,11 @@ internal static class SoldFiles
 
         var buyer = FileHolder.Peer($"{order.Caller}");
         refusal ??= FileTransfers.ValidateRelay(FileStore.Measure(files.Where(file => !store.Holds(buyer, file))), order.RelayRoom);
-        refusal ??= await store.GrantAsync(files, buyer).ConfigureAwait(false);
+        if (refusal is null)
+        {
+            refusal = await store.GrantAsync(files, buyer).ConfigureAwait(false);
+        }
+
         return refusal is null ? run : ToolRunResult.Failure(refusal.Code, refusal.Message);
     }
 

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
@@ -154,10 +155,18 @@ internal sealed class ToolRpc(Seller seller)
 
     private static async ValueTask<Payment> ChoosePaymentAsync(PeerPayment? voucher, ToolOrder order, PayerId buyer, string requestId)
     {
-        // A call to a tool that is now free or removed may have been paid earlier.
-        if (voucher is not null && (!order.Price.IsZero || await voucher.WasAcceptedAsync().ConfigureAwait(false)))
+        if (voucher is not null)
         {
-            return voucher;
+            if (!order.Price.IsZero)
+            {
+                return voucher;
+            }
+
+            // A call to a tool that is now free or removed may have been paid earlier.
+            if (await voucher.WasAcceptedAsync().ConfigureAwait(false))
+            {
+                return voucher;
+            }
         }
 
         return new Payment(buyer, requestId, order.Price);
@@ -178,11 +187,21 @@ internal sealed class ToolRpc(Seller seller)
 
         var tool = order.Tool?.Definition;
         using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.LedgerName, tool);
-        var refusal = scope is null ? Seller.ShuttingDown : await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
-        var voucher = order.Price.IsZero ? null : request.Voucher;
-        var taken = refusal ?? await seller.TakeSlotAsync(order, stream, stop).ConfigureAwait(false);
+        Reply<Slot> taken = Seller.ShuttingDown;
+        if (scope is not null)
+        {
+            taken = await PrepareAndTakeSlotAsync(order, stream, stop).ConfigureAwait(false);
+        }
+
+        // The slot is taken before the voucher is accepted, so that a stream that cannot start costs nothing.
         using var slot = taken.Value;
-        refusal = taken.Refusal ?? await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);
+        var refusal = taken.Refusal;
+        if (refusal is null)
+        {
+            var voucher = order.Price.IsZero ? null : request.Voucher;
+            refusal = await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);
+        }
+
         if (refusal is not null)
         {
             yield return new ToolStreamFrame { Refused = ToWire(refusal, standing: null) }.ToByteArray();
@@ -268,6 +287,17 @@ internal sealed class ToolRpc(Seller seller)
         }
 
         return await stream.AdmitAsync(opening, voucher, firstCharge).ConfigureAwait(false);
+    }
+
+    private async ValueTask<Reply<Slot>> PrepareAndTakeSlotAsync(ToolOrder order, PaidStream stream, CancellationToken stop)
+    {
+        var unready = await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
+        if (unready is not null)
+        {
+            return unready;
+        }
+
+        return await seller.TakeSlotAsync(order, stream, stop).ConfigureAwait(false);
     }
 
     private static ToolRefused ToWire(Refusal refusal, ChannelStanding? standing) =>
