@@ -25,8 +25,11 @@ public static class FileBlocks
     private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns a value as blocks for a model, or no blocks if it has no file or link. Files beyond the inline limit are only described.</summary>
-    public static async ValueTask<IReadOnlyList<ContentBlock>> PreviewAsync(FileStore store, string? json) =>
-        (await EmbedAsync(store, json, []).ConfigureAwait(false)).Blocks;
+    public static async ValueTask<IReadOnlyList<ContentBlock>> PreviewAsync(FileStore store, string? json)
+    {
+        var (blocks, _) = await EmbedAsync(store, json, existing: []).ConfigureAwait(false);
+        return blocks;
+    }
 
     /// <summary>Returns the file that a block in MCP's JSON format embeds, or null for any other block.</summary>
     public static EmbeddedFile? FindFile(JsonElement block) => ContentBlocks.Read(block) is { } parsed ? FindFile(parsed) : null;
@@ -46,19 +49,18 @@ public static class FileBlocks
         var stored = new List<FileRef>();
         foreach (var embedded in result.Blocks.Select(FindFile).OfType<EmbeddedFile>())
         {
-            // The result is paid, and its block still has a file that the store refuses.
-            if ((await AddAsync(store, embedded, holders[0]).ConfigureAwait(false)).Value is { } file)
+            // A file that the store refuses does not fail the call. The result is paid, and its block still has the file.
+            var added = await AddAsync(store, embedded, holders[0]).ConfigureAwait(false);
+            if (added.Value is { } file)
             {
                 stored.Add(file);
             }
         }
 
-        var isHeld = await store.GrantAsync(stored, holders).ConfigureAwait(false) is null;
-        return result with
-        {
-            Blocks = (await EmbedAsync(store, result.Structured, result.Blocks).ConfigureAwait(false)).Blocks,
-            Files = [.. FileRef.FindAll(result.Structured).Union(isHeld ? stored : [])],
-        };
+        var ungranted = await store.GrantAsync(stored, holders).ConfigureAwait(false);
+        var granted = ungranted is null ? stored : [];
+        var (blocks, _) = await EmbedAsync(store, result.Structured, result.Blocks).ConfigureAwait(false);
+        return result with { Blocks = blocks, Files = [.. FileRef.FindAll(result.Structured).Union(granted)] };
     }
 
     /// <summary>Appends a value's files to a result's blocks, or the whole value if it has no blocks. Also returns whether every file is embedded.</summary>
@@ -69,36 +71,24 @@ public static class FileBlocks
     )
     {
         var files = FileRef.FindAll(json);
-        if (files.Count == 0 && json?.Contains(LinkRef.Key, StringComparison.Ordinal) != true)
+        var hasFileOrLink = files.Count > 0 || json?.Contains(LinkRef.Key, StringComparison.Ordinal) == true;
+        if (!hasFileOrLink)
         {
-            return (existing, true);
+            return (existing, IsComplete: true);
         }
 
         var parts = existing.Count == 0 ? TaskMessage.FromValue(json!).Parts.ToList() : [];
-        parts.AddRange([.. files.Except(parts.Select(part => part.File).OfType<FileRef>()).Select(MessagePart.FromFile)]);
+        var filesWithoutPart = files.Except(parts.Select(part => part.File).OfType<FileRef>()).ToList();
+        parts.AddRange(filesWithoutPart.Select(MessagePart.FromFile));
+
         var blocks = existing.ToList();
-        var embedded = new HashSet<string>();
-        var room = (long)FileLimits.MaxInlineBytes;
-
-        // The limits count equal contents once, so a copy under another name must not displace a file.
-        var embedsCopies = parts.Sum(part => (decimal)(part.File?.Size ?? 0)) <= room;
-        var embedding = new ContentBlock?[parts.Count];
-
-        // Small files come first, so that a document does not displace the images after it.
-        foreach (var (index, file) in parts.Select(part => part.File).Index().OrderBy(entry => entry.Item?.Size))
+        var (fileBlocks, embeddedHashes) = await ReadInlineFilesAsync(store, parts).ConfigureAwait(false);
+        foreach (var (part, fileBlock) in parts.Zip(fileBlocks))
         {
-            if (file is not null && Fits(file) && (await store.ReadAsync(file).ConfigureAwait(false)).Value is { } bytes)
-            {
-                room -= bytes.Length;
-                embedded.Add(file.Hash);
-                embedding[index] = ToBlock(bytes, file.MimeType, file.Name);
-            }
+            blocks.Add(fileBlock ?? ToBlock(part with { Metadata = null }));
         }
 
-        blocks.AddRange(parts.Zip(embedding, (part, block) => block ?? ToBlock(part with { Metadata = null })));
-        return (blocks, files.All(file => embedded.Contains(file.Hash)));
-
-        bool Fits(FileRef file) => file.Size <= room && (embedsCopies || !embedded.Contains(file.Hash));
+        return (blocks, IsComplete: files.All(file => embeddedHashes.Contains(file.Hash)));
     }
 
     /// <summary>Stores the files that a result embeds, and returns the whole result as one value in <see cref="InvocationResult.Structured"/>.</summary>
@@ -117,14 +107,22 @@ public static class FileBlocks
         }
 
         var isText = parts.TrueForAll(part => part.Text is not null);
-        if (isText && parts.TrueForAll(part => part.Metadata is null))
+        var isPlainText = isText && parts.TrueForAll(part => part.Metadata is null);
+        if (isPlainText)
         {
             return result;
         }
 
-        parts.AddRange(result.Structured is null ? [] : TaskMessage.FromValue(result.Structured).Parts);
-        var value = new TaskMessage([.. parts.Select(part => part.Metadata == "{}" ? part with { Metadata = null } : part)]).ToValue();
-        return result with { Content = result.TruncationNote is null && !isText ? value : result.Content, Structured = value, Blocks = [] };
+        if (result.Structured is not null)
+        {
+            parts.AddRange(TaskMessage.FromValue(result.Structured).Parts);
+        }
+
+        // Empty metadata only kept a text block a part of its own.
+        var message = new TaskMessage([.. parts.Select(part => part.Metadata == "{}" ? part with { Metadata = null } : part)]);
+        var value = message.ToValue();
+        var keepsContent = isText || result.TruncationNote is not null;
+        return result with { Content = keepsContent ? result.Content : value, Structured = value, Blocks = [] };
     }
 
     /// <summary>Returns the block of a file. The type chooses the block, and never the name.</summary>
@@ -132,14 +130,20 @@ public static class FileBlocks
     {
         var file = new EmbeddedFile(bytes, mimeType, name);
         var type = file.PlainType is { Length: > 0 } stated ? stated : null;
-        var json = new JsonObject { ["type"] = type?.Split('/')[0], ["mimeType"] = type };
-        var text = (string?)json["type"] is "image" or "audio" && !bytes.IsEmpty ? null : AddResource(json, file, type);
+        var kind = type?.Split('/')[0];
+
+        // An image or a sound has a block of its own kind. Any other file, and an empty one, is a resource.
+        var isMedia = kind is "image" or "audio" && !bytes.IsEmpty;
+        var text = isMedia ? null : file.Text;
+        var json = isMedia ? new JsonObject { ["type"] = kind, ["mimeType"] = type } : ToResource(file, type, text);
         if (name is { Length: > 0 })
         {
             json["name"] = name;
         }
 
-        return new() { Json = json.ToJsonString(Unescaped), Data = text is null ? UnsafeByteOperations.UnsafeWrap(bytes) : ByteString.Empty };
+        // Text is in the JSON, and bytes are beside it.
+        var data = text is null ? UnsafeByteOperations.UnsafeWrap(bytes) : ByteString.Empty;
+        return new() { Json = json.ToJsonString(Unescaped), Data = data };
     }
 
     /// <summary>Returns the block of a link, or else of a part's text or JSON.</summary>
@@ -154,18 +158,54 @@ public static class FileBlocks
         return new() { Json = json.ToJsonString(Unescaped) };
     }
 
+    /// <summary>Reads the files that fit the inline limit. Returns each part's block, or null if it has no such file, and the files' hashes.</summary>
+    private static async ValueTask<(ContentBlock?[] Blocks, HashSet<string> Hashes)> ReadInlineFilesAsync(FileStore store, List<MessagePart> parts)
+    {
+        var blocks = new ContentBlock?[parts.Count];
+        var hashes = new HashSet<string>();
+        var remainingBytes = (long)FileLimits.MaxInlineBytes;
+
+        // The limits count equal contents once, so a copy under another name must not displace a file.
+        var embedsCopies = parts.Sum(part => (decimal)(part.File?.Size ?? 0)) <= remainingBytes;
+
+        // Small files come first, so that a document does not displace the images after it.
+        var smallestFirst = parts.Select(part => part.File).Index().OrderBy(entry => entry.Item?.Size);
+        foreach (var (index, file) in smallestFirst)
+        {
+            if (file is null || !Fits(file))
+            {
+                continue;
+            }
+
+            var read = await store.ReadAsync(file).ConfigureAwait(false);
+            if (read.Value is { } bytes)
+            {
+                remainingBytes -= bytes.Length;
+                hashes.Add(file.Hash);
+                blocks[index] = ToBlock(bytes, file.MimeType, file.Name);
+            }
+        }
+
+        return (blocks, hashes);
+
+        bool Fits(FileRef file) => file.Size <= remainingBytes && (embedsCopies || !hashes.Contains(file.Hash));
+    }
+
     private static EmbeddedFile? FindFile(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
         var inner = root.TryGetProperty("resource", out var resource) ? resource : root;
-        var (name, mimeType) = (root.GetStringOrNull("name") ?? GetName(inner.GetStringOrNull("uri")), inner.GetStringOrNull("mimeType"));
-        return root.GetStringOrNull("type") switch
+        var name = root.GetStringOrNull("name") ?? GetName(inner.GetStringOrNull("uri"));
+        var mimeType = inner.GetStringOrNull("mimeType");
+        if (root.GetStringOrNull("type") == "resource" && inner.GetStringOrNull("text") is { } text)
         {
-            "resource" when inner.GetStringOrNull("text") is { } text => new(Encoding.UTF8.GetBytes(text), mimeType, name),
-            _ when !block.Data.IsEmpty || (inner.GetStringOrNull("blob") ?? inner.GetStringOrNull("data")) == "" => new(block.Data.Memory, mimeType, name),
-            _ => null,
-        };
+            return new EmbeddedFile(Encoding.UTF8.GetBytes(text), mimeType, name);
+        }
+
+        // An empty file has no bytes beside the JSON, so only its empty field shows that it is a file.
+        var isBinaryFile = !block.Data.IsEmpty || (inner.GetStringOrNull("blob") ?? inner.GetStringOrNull("data")) == "";
+        return isBinaryFile ? new EmbeddedFile(block.Data.Memory, mimeType, name) : null;
     }
 
     private static async Task<Reply<FileRef>> AddAsync(FileStore store, EmbeddedFile file, FileHolder holder)
@@ -208,22 +248,26 @@ public static class FileBlocks
         return json;
     }
 
-    /// <summary>Turns a block into an embedded resource, and returns the file's text, or null if it is binary.</summary>
-    private static string? AddResource(JsonObject block, EmbeddedFile file, string? type)
+    /// <summary>Returns the JSON of an embedded resource. The text is null for a binary file.</summary>
+    private static JsonObject ToResource(EmbeddedFile file, string? plainType, string? text)
     {
-        var text = file.Text;
         var uri = file.Name is { Length: > 0 } name
             ? $"file:///{Uri.EscapeDataString(name)}"
             : $"ni:///sha-256;{Base64Url.EncodeToString(SHA256.HashData(file.Bytes.Span))}";
-        var stated = text is null && type is not null ? file.MimeType : type;
-        block.Clear();
-        block["type"] = "resource";
-        block["resource"] = new JsonObject
+        var resource = new JsonObject { ["uri"] = uri };
+        if (text is null)
         {
-            ["uri"] = uri,
-            ["mimeType"] = stated ?? (text is null ? DefaultType : "text/plain"),
-            [text is null ? "blob" : "text"] = text ?? "",
-        };
-        return text;
+            // Undecoded bytes keep the parameters of their type, such as the charset.
+            var fullType = plainType is null ? null : file.MimeType;
+            resource["mimeType"] = fullType ?? DefaultType;
+            resource["blob"] = "";
+        }
+        else
+        {
+            resource["mimeType"] = plainType ?? "text/plain";
+            resource["text"] = text;
+        }
+
+        return new JsonObject { ["type"] = "resource", ["resource"] = resource };
     }
 }
