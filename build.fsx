@@ -39,6 +39,8 @@ let publish runtime (folder: string) options =
     if Directory.Exists folder then Directory.Delete(folder, true)
     dotnet ([ "publish"; "Hyperspace.Host"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ packaging @ [ "--tl:off" ] @ options)
 
+let buildSite () = dotnet [ "fsi"; Path.Combine("docs", "site", "site.fsx") ]
+
 let targets: (string * string * string list * (unit -> unit)) list =
     [ "restore", "Restore packages from the lock files.", [],
       fun () ->
@@ -72,11 +74,16 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           run "npm" [ "--prefix"; dashboard; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
           run "npm" [ "--prefix"; dashboard; "run"; "build" ]
-      "docs", "Generate docs/reference/api.md, sdk/openrpc.json and the SDK types from the code.", [ "build" ],
+      "docs", "Generate docs/reference/api.md, sdk/openrpc.json and the SDK types from the code, then build the site.", [ "build" ],
       fun () ->
           dotnet [ "run"; "--project"; "Hyperspace.Host"; "--no-build"; "--"; "api-docs"; "." ]
           run "node" [ Path.Combine("sdk", "typescript", "generate.mjs") ]
           run "python3" [ Path.Combine("sdk", "python", "generate.py") ]
+          buildSite ()
+      "site", "Build only the documentation site, in artifacts/site. A broken link fails the build.", [],
+      fun () ->
+          dotnet [ "build"; "Hyperspace.Client/Remoting" ]
+          buildSite ()
       "pack", "Publish a self-contained build to artifacts/hyperspace. Set RUNTIME (such as osx-arm64) to cross-compile.", [],
       fun () ->
           // Composite ReadyToRun compiles the app and .NET into one image, which starts faster but builds slowly. It has been tested only on Linux.

@@ -1,0 +1,6 @@
+- { name: Start, href: start/ }
+- { name: Guides, href: guides/ }
+- { name: Concepts, href: concepts/ }
+- { name: Reference, href: reference/ }
+- { name: "C# client", href: csharp/ }
+- { name: Decisions, href: decisions/ }
