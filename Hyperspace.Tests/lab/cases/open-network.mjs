@@ -3,7 +3,7 @@ import { call, discover, runSample, sell, sentence, toolName } from '../lib/mark
 import { programIn } from '../lib/peer.mjs';
 import { sleep, until } from '../lib/system.mjs';
 
-export const summary = 'Among 26 strangers, the runs of 12 buyers lead a newcomer to the good seller, and 10 free identities attack the ratings.';
+export const summary = 'Among 23 strangers, the runs of 12 buyers lead a newcomer to the good seller, and 7 free identities attack the ratings.';
 export const programs = ['ipfs'];
 
 // Ratings and counts are published in the background, and a newcomer has only one first search.
@@ -82,11 +82,12 @@ export default async function (lab) {
     assert.ok((await asNewcomer(describe)).includes(lesson.text), 'A newcomer must receive the lesson before its first call.');
     console.log(`  a newcomer reads the lesson from ${lesson.buyers} buyers: ${lesson.text}`);
 
-    const attackers = await lab.crowd('attacker', 10);
+    // Over 40 % of a seller's raters exclude it (ADR-0100), which takes eight identities here.
+    const attackers = await lab.crowd('attacker', 7);
     await attack(attackers.slice(0, 1), good, -1);
     assert.equal((await firstSearch('1 identity buries the good seller', discover))[0], 'good');
     await attack(attackers.slice(1), good, -1);
-    assert.ok((await firstSearch('10 identities bury it', discover)).includes('good'), 'A minority must not exclude a seller.');
+    assert.ok((await firstSearch('7 identities bury it', discover)).includes('good'), 'Up to 40 % of the raters must not exclude a seller.');
     await attack(attackers, wrong, 1);
     await asNewcomer(async (peer) => {
       const chosen = [];
