@@ -69,13 +69,19 @@ internal sealed class IndexStore
         return _byId.ContainsKey(entry.Id);
     }
 
-    /// <summary>Returns the unexpired records under a key, by descending priority and then newest first.</summary>
+    /// <summary>
+    /// Returns the unexpired records under a key, by descending priority and then newest first. Authors take turns, so that a few cannot fill a read.
+    /// </summary>
     public IEnumerable<IndexEntry> Get(IndexKey key, DateTimeOffset now) =>
         (_byKey.GetValueOrDefault(key) ?? [])
             .Select(stored => stored.Entry)
             .Where(entry => entry.ExpiresAt > now)
             .OrderByDescending(entry => entry.Placement.Priority)
-            .ThenByDescending(entry => entry.Envelope.Time);
+            .ThenByDescending(entry => entry.Envelope.Time)
+            .GroupBy(entry => entry.Envelope.Author)
+            .SelectMany(ofAuthor => ofAuthor.Index())
+            .OrderBy(turn => turn.Index)
+            .Select(turn => turn.Item);
 
     /// <summary>Returns the postings under a prefix. Postings are taken from the terms round-robin, so a common term cannot crowd out a rare one.</summary>
     public IEnumerable<TermPosting> Search(IndexKey prefix, DateTimeOffset now)

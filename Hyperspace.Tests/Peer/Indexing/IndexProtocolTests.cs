@@ -122,6 +122,19 @@ public class IndexProtocolTests
     }
 
     [Fact]
+    public void Author_with_several_newer_records_does_not_crowd_another_out_of_a_read()
+    {
+        using var network = new IndexNetwork(6, 3);
+        var (quiet, busy, reader) = (network.Peers[^3], network.Peers[^2], network.Peers[^1]);
+        var older = network.Publish(quiet, Key, "a");
+        network.Publish(busy, Key, "a");
+        network.Publish(busy, Key, "b");
+        var newest = network.Publish(busy, Key, "c");
+
+        Assert.Equal([newest.Id, older.Id], network.Get(reader, Key, (2 * newest.Envelope.Bytes.Length) + 10).Select(entry => entry.Id));
+    }
+
+    [Fact]
     public void Index_peer_rejects_records_that_are_not_public_not_the_callers_or_outside_its_shard()
     {
         using var network = new IndexNetwork(60, 2);
