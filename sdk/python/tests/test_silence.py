@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import ssl
 import subprocess
 import time
@@ -55,6 +56,22 @@ class AsyncSilenceTests(clients.WithAsyncClient):
         with self.assertRaisesRegex(HAPError, "CONNECTION_LOST.*sent nothing"):
             self.wait_for(self.connect_remotely().recursive.plan("a"))
         self.assertEqual(1, len(self.peer.calls))
+
+    def test_call_is_repeated_if_its_connection_ends_right_after_the_handshake(self) -> None:
+        open_connection, opened = asyncio.open_connection, []
+
+        async def open_and_lose_the_second(*args: Any, **options: Any) -> Any:
+            reader, writer = await open_connection(*args, **options)
+            opened.append(writer)
+            if len(opened) == 2:
+                writer.transport.abort()
+                await reader.read()
+            return reader, writer
+
+        self.peer.responses["node.info"] = beat(1, b'{"result":{"peerId":"p"}}')
+        client = self.connect_remotely()
+        with patch("asyncio.open_connection", open_and_lose_the_second):
+            self.assertEqual(["p", "p"], [self.wait_for(client.node.info()).peer_id for _ in range(2)])
 
     def test_large_request_has_more_time(self) -> None:
         self.peer.responses["recursive.plan"] = lambda call, handler: time.sleep(1.5 * Silence.LIMIT) or handler.reply(call, result={"steps": []})

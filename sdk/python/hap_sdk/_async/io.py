@@ -154,7 +154,11 @@ class Connection:
             opening.cancel()
 
     def raw_socket(self) -> Any:
-        return self._writer.get_extra_info("socket")
+        connected = self._writer.get_extra_info("socket")
+        # A TLS transport forgets its socket when the connection ends, which can happen right after the handshake.
+        if connected is None:
+            raise ConnectionResetError("the connection was closed")
+        return connected
 
     def remote(self) -> Any:
         return self._writer.get_extra_info("peername")
