@@ -53,7 +53,11 @@ public sealed class OneRunTests : VirtualTimeTest
         Assert.Empty(await ListExamplesAsync(_ada));
         await _ada.CallAsync(Rate(id, true));
         Assert.Equal(way == "middleware" ? [] : [id], await ListExamplesAsync(_ada));
-        await Network.PollAsync(() => ListExamplesAsync(_bob), examples => examples.Count == (way is "middleware" or "private" ? 0 : 1));
+
+        // The run could return between the context and the search of ListExamplesAsync, so wait for it first.
+        var shared = way is "middleware" or "private" ? 0 : 1;
+        await Network.PollAsync(() => _bob.CallAsync(new LearningContext(TaskType, ToJson(Question))), context => context.Exemplars.Count == shared);
+        Assert.Equal(shared, (await ListExamplesAsync(_bob)).Count);
     }
 
     [Fact]
