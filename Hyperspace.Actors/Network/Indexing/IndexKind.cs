@@ -51,7 +51,8 @@ internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateT
     public required int MaxRecordBytes { get; init; }
 
     /// <summary>
-    /// The maximum number of records under one key, or of term lists that contain one term. Eviction starts with the sender that has the largest share.
+    /// The maximum number of records under one key, or of term lists that contain one term. Eviction starts with the sender that has the largest share,
+    /// and within that share with the author that has the most records.
     /// </summary>
     public required int MaxRecordsPerKey { get; init; }
 

@@ -203,11 +203,14 @@ internal sealed class IndexStore
     {
         if (rivals.Count > limit)
         {
-            var shares = rivals.GroupBy(stored => stored.Source).Where(share => isEvictable(share)).ToList();
-            var largest = shares.Max(share => share.Count());
-            var candidates = shares.Where(share => share.Count() == largest).SelectMany(share => share);
+            // Senders come before authors, because an identity costs nothing. A sync brings many authors under one sender.
+            var ofLargestSenders = GetLargestShares(rivals.GroupBy(stored => stored.Source).Where(share => isEvictable(share)));
+            var candidates = GetLargestShares(ofLargestSenders.GroupBy(stored => stored.Entry.Envelope.Author));
             Remove(candidates.OrderBy(stored => stored.Entry.Placement.Priority).ThenByDescending(stored => stored.Arrival).First());
         }
+
+        static IEnumerable<Stored> GetLargestShares(IEnumerable<IEnumerable<Stored>> shares) =>
+            shares.GroupBy(share => share.Count()).MaxBy(ofSize => ofSize.Key)!.SelectMany(share => share);
     }
 
     private void Remove(Stored stored)

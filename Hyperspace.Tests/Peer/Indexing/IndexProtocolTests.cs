@@ -304,6 +304,23 @@ public class IndexProtocolTests
         Assert.Same(honest, victim.Node.Store.Find(honest.Id));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(8)]
+    public void Author_with_several_records_does_not_displace_another_of_the_same_sender(int arrivedEarlier)
+    {
+        using var network = new IndexNetwork(0, 3);
+        var (store, source) = (new IndexStore(), new SyncSource(network.Peers[0].Self));
+        var quiet = network.Create(network.Peers[1], Key);
+        var records = Enumerable.Range(0, 8).Select(slot => network.Create(network.Peers[2], Key, $"{slot}", priority: 99)).ToList();
+        records.Insert(arrivedEarlier, quiet);
+
+        records.ForEach(record => store.Add(record, source, _ => true));
+
+        Assert.Equal(IndexNetwork.Kind.MaxRecordsPerKey, store.Count);
+        Assert.Same(quiet, store.Find(quiet.Id));
+    }
+
     [Fact]
     public void Term_list_with_only_common_terms_does_not_displace_copied_lists()
     {
