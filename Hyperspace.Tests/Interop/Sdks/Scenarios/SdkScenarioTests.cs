@@ -181,9 +181,10 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         }
     }
 
+    // The six drivers' bursts keep two cores busy for three minutes, and '.ci/run all' shares those cores with other tests.
     [ThoroughFact]
     [Nightly]
-    public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000);
+    public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000, timeout: 3 * HangGuard.Program);
 
     [ThoroughFact]
     public Task Handler_receives_its_task_again_with_the_answers_also_after_a_deployment() =>
@@ -465,19 +466,23 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         );
     }
 
-    private Task BurstAsync(int tasks, int notes) =>
-        EachAsync(async sdk =>
+    private Task BurstAsync(int tasks, int notes, TimeSpan? timeout = null)
+    {
+        return EachAsync(SendAsync, timeout);
+
+        async Task SendAsync(ISdkDriver sdk)
         {
             await sdk.ServeAsync();
             AssertEchoed(await RunAsync(sdk, "echo", tasks));
             var stored = await sdk.CallAsync(Enumerable.Range(0, notes).Select(i => new MemoryStore(ApiJson.From($"Note {i} of {notes} by {sdk.Name}"))));
             Assert.Equal(notes, stored.DistinctBy(note => note.Id).Count());
-        });
+        }
+    }
 
-    private async Task EachAsync(Func<ISdkDriver, Task> scenario)
+    private async Task EachAsync(Func<ISdkDriver, Task> scenario, TimeSpan? timeout = null)
     {
         bed.Package.SkipIfUnavailable();
-        var errors = await Task.WhenAll(bed.Drivers.Select(sdk => Record.ExceptionAsync(() => scenario(sdk).WaitAsync(HangGuard.Program))));
+        var errors = await Task.WhenAll(bed.Drivers.Select(sdk => Record.ExceptionAsync(() => scenario(sdk).WaitAsync(timeout ?? HangGuard.Program))));
         var failures = bed.Drivers.Zip(errors).Where(pair => pair.Second is not null).Select(pair => $"{pair.First.Name}: {pair.Second.Message}").ToList();
 
         // The failures come last, because a long message is shown by its end.
