@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Hyperspace.Actors.Learning;
@@ -284,6 +285,21 @@ public partial class ArchitectureTests
             where instruction.OpCode == OpCodes.Box && ((TypeReference)instruction.Operand).GetElementType().FullName == typeof(Reply<>).FullName
             select method.FullName;
         Assert.Empty(boxing);
+    }
+
+    [Fact]
+    public void Records_do_not_print_a_computed_copy_of_themselves()
+    {
+        // The generated ToString prints every public property. It would recurse until the stack overflows, which ends the process.
+        var recursive =
+            from type in ProductAssemblies.Peer.SelectMany(assembly => assembly.GetTypes())
+            where IsGenerated(type.GetMethod(nameof(ToString), Type.EmptyTypes))
+            from property in type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
+            where property.PropertyType == type && !IsGenerated(property.GetMethod)
+            select $"{type.Name}.{property.Name}";
+        Assert.Empty(recursive);
+
+        static bool IsGenerated(MethodInfo? method) => method?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
     }
 
     [Fact]

@@ -12,7 +12,7 @@ internal readonly record struct IndexKey(uint Value) : IComparable<IndexKey>
     public const int PrefixBits = 12;
 
     /// <summary>The key with only its first <see cref="PrefixBits"/> bits. Many terms share each prefix.</summary>
-    public IndexKey Prefix => new(Value & ~(uint.MaxValue >> PrefixBits));
+    internal IndexKey Prefix => new(Value & ~(uint.MaxValue >> PrefixBits));
 
     /// <summary>Returns the key of a subject, such as a peer ID, a tool ID, a task type or a search term.</summary>
     /// <param name="kind">The name that separates the subjects of different features, such as <c>ratings</c>.</param>

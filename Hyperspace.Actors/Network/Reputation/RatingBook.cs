@@ -46,7 +46,7 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
     /// <summary>
     /// If this rating is for a whole session or peer, a copy of it that applies to all of the corresponding calls. Null if only a single call was rated.
     /// </summary>
-    public RatingEntry? AsMultiCall =>
+    internal RatingEntry? AsMultiCall =>
         Scope switch
         {
             RatingScope.OfSession when Session.Length > 0 => this with { ReceiptId = "session:" + Session, PaidMicroUnits = 0 },
