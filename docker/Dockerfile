@@ -1,5 +1,5 @@
 # Builds a peer image from source: docker build -f docker/Dockerfile -t hyperspace .
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .
 RUN dotnet fsi build.fsx -- pack

@@ -15,7 +15,7 @@ param([switch]$Uninstall)
         $runtime = if ('ARM64' -in $env:PROCESSOR_ARCHITECTURE, $env:PROCESSOR_ARCHITEW6432) { 'win-arm64' } else { 'win-x64' }
         $client = New-Object Net.WebClient
         $entry = $client.DownloadString("$url/SHA256SUMS") -split '\r?\n' -like "*  hyperspace-*-$runtime.zip" | Select-Object -Last 1
-        if (-not $entry) { throw "No build for $runtime at $url. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace" }
+        if (-not $entry) { throw "No build for $runtime at $url. Install with the .NET 11 SDK instead: dotnet tool install --global hyperspace" }
         $sum, $name = $entry -split '  '
 
         Write-Host "Downloading $name"

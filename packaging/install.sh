@@ -31,7 +31,7 @@ install_release() {
     prepare
     fetch SHA256SUMS
     entry=$(grep -- "hyperspace-.*[0-9]-$runtime\.tar\.gz\$" "$temporary/SHA256SUMS" | tail -n 1)
-    [ -n "$entry" ] || fail "No build for $runtime at $url. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace"
+    [ -n "$entry" ] || fail "No build for $runtime at $url. Install with the .NET 11 SDK instead: dotnet tool install --global hyperspace"
     sum=${entry%% *}
     name=${entry##* }
     name=${name%.tar.gz}
@@ -174,7 +174,7 @@ runtime() {
     case $(uname -s) in
         Linux) if ldd --version 2>&1 | grep -qi musl; then os=linux-musl; else os=linux; fi ;;
         Darwin) os=osx ;;
-        *) fail "Unsupported operating system $(uname -s): expected Linux or macOS. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace" ;;
+        *) fail "Unsupported operating system $(uname -s): expected Linux or macOS. Install with the .NET 11 SDK instead: dotnet tool install --global hyperspace" ;;
     esac
     case $(uname -m) in
         x86_64 | amd64) echo "$os-x64" ;;

@@ -57,9 +57,9 @@ function buildShops() {
   copyFileSync(pathOf('shop/Shop.cs'), join(folder, 'Shop.cs'))
 
   // The assemblies of a packed build load only together with its runtime.
-  const client = join(source, 'Hyperspace.Host/bin/Debug/net10.0')
+  const client = join(source, 'Hyperspace.Host/bin/Debug/net11.0')
   const references = ['Hyperspace.Client', 'Microsoft.Extensions.AI.Abstractions'].map(name => `<Reference Include="${join(client, name)}.dll" />`)
-  const settings = '<TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>'
+  const settings = '<TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>'
   const project = `<Project Sdk="Microsoft.NET.Sdk.Web"><PropertyGroup>${settings}</PropertyGroup><ItemGroup>${references.join('')}</ItemGroup></Project>`
   writeFileSync(join(folder, 'shop.csproj'), project)
   run('dotnet', ['build', '--disable-build-servers', '--verbosity', 'quiet', '--output', 'out', '-p:UseAppHost=false'], { cwd: folder })

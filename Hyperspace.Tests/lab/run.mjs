@@ -47,7 +47,7 @@ function parseCommandLine() {
       logs: { type: 'string' },
       idle: { type: 'string' },
       toole: { type: 'string' },
-      build: text(here('../../Hyperspace.Host/bin/Debug/net10.0')),
+      build: text(here('../../Hyperspace.Host/bin/Debug/net11.0')),
     },
   });
   for (const name of ['runs', 'sleep', 'timeout', 'idle'].filter((name) => name in values)) {

@@ -19,7 +19,7 @@ from rich.text import Text
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ["dotnet", "build", "Hyperspace.Host", "-v", "q"]
-DEMO = ["dotnet", "Hyperspace.Host/bin/Debug/net10.0/hyperspace.dll", "demo"]
+DEMO = ["dotnet", "Hyperspace.Host/bin/Debug/net11.0/hyperspace.dll", "demo"]
 ROWS, COLUMNS = 60, 124
 
 # Rich's default template loads a web font, which browsers block when an SVG is embedded as an image.

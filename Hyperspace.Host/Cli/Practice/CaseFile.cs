@@ -1,10 +1,8 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using CsvHelper;
-using CsvHelper.Configuration;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
@@ -187,19 +185,22 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
 
     private static IEnumerable<Row> ReadCsv(string text)
     {
-        var isMalformed = false;
+        HashSet<long> malformedLines = [];
         var firstLine = text.TrimStart().Split('\n', 2)[0];
-        var configuration = new CsvConfiguration(CultureInfo.InvariantCulture)
+        var options = new CsvReaderOptions
         {
-            Delimiter = $"{",;\t".MaxBy(separator => firstLine.AsSpan().Count(separator))}",
-            IgnoreBlankLines = false,
-            BadDataFound = _ => isMalformed = true,
+            Separator = ",;\t".MaxBy(separator => firstLine.AsSpan().Count(separator)),
+            HasHeader = false,
+            TrackLineNumbers = true,
+            OnMalformedRecord = record => malformedLines.Add(record.LineNumber),
         };
-        using var parser = new CsvParser(new StringReader(text), configuration);
+        using var reader = CsvReader.FromText(text, options);
         string[]? header = null;
-        for (var line = 1; parser.Read(); line = parser.RawRow + 1)
+        while (reader.Read())
         {
-            var cells = parser.Record!;
+            var cells = reader.Current.ToArray();
+            var line = (int)reader.LineNumber;
+            var isMalformed = malformedLines.Contains(line);
             if (cells.All(string.IsNullOrWhiteSpace))
             {
                 continue;
@@ -217,8 +218,6 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
             {
                 yield return new(line, new(header.Zip(cells.Select(ParseCell), KeyValuePair.Create).DistinctBy(field => field.Key)));
             }
-
-            isMalformed = false;
         }
     }
 

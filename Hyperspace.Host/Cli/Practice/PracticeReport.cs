@@ -1,7 +1,4 @@
-using System.Globalization;
-using System.Text;
 using CsvHelper;
-using CsvHelper.Configuration;
 
 namespace Hyperspace.Host.Cli.Practice;
 
@@ -21,19 +18,12 @@ internal sealed record TestedCase(PracticeTask Task, AgentResult With, AgentResu
     /// <summary>Writes a file for a spreadsheet, in which no answer can act as a formula.</summary>
     public static void WriteCsv(string path, IEnumerable<TestedCase> cases)
     {
-        var configuration = new CsvConfiguration(CultureInfo.InvariantCulture) { InjectionOptions = InjectionOptions.Escape };
-        using var csv = new CsvWriter(new StreamWriter(path, append: false, Encoding.UTF8), configuration);
-        csv.WriteRecords(
-            cases.Select(tested => new
-            {
-                line = tested.Task.Line,
-                task = tested.Task.Text,
-                expected = tested.Task.Expected,
-                with = tested.With.Answer,
-                without = tested.Without.Answer,
-                result = tested.Result,
-            })
-        );
+        using var csv = CsvWriter.ToFile(path, new() { Injection = CsvInjection.Escape, WriteByteOrderMark = true });
+        csv.WriteRecord("line", "task", "expected", "with", "without", "result");
+        foreach (var tested in cases)
+        {
+            csv.WriteRecord($"{tested.Task.Line}", tested.Task.Text, tested.Task.Expected, tested.With.Answer, tested.Without.Answer, tested.Result);
+        }
     }
 }
 
