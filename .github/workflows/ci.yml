@@ -40,7 +40,7 @@ jobs:
           global-json-file: global.json
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: dotnet restore Hyperspace.sln --locked-mode
       - run: dotnet build Hyperspace.sln --no-restore -p:RunAnalyzers=true
       - run: dotnet test Hyperspace.sln --no-build
@@ -50,7 +50,7 @@ jobs:
     runs-on: ubuntu-latest
     # The gate installs PostgreSQL and Chromium with apt-get, which needs root and Debian's package names.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       # The lab and the sandbox tests create namespaces.
       options: --privileged
     timeout-minutes: 120

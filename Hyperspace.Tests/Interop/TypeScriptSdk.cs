@@ -54,7 +54,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         return JsonNode.Parse(output.Trim().Split('\n')[^1])!;
     }
 
-    /// <summary>Compiles TypeScript modules in strict mode and returns JavaScript that runs on Node.js 20.</summary>
+    /// <summary>Compiles TypeScript modules in strict mode and returns JavaScript that runs on Node.js 26.</summary>
     internal async Task<IReadOnlyList<string>> CompileAsync(params string[] modules)
     {
         SkipIfUnavailable();

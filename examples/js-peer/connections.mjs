@@ -9,13 +9,6 @@ import { createLibp2p } from 'libp2p'
 import { verify } from './envelopes.mjs'
 import { attempt, decode } from './schemas.mjs'
 
-// libp2p needs this function, which Node 20 lacks.
-Promise.withResolvers ??= () => {
-  const result = {}
-  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }))
-  return result
-}
-
 /** The defaults of js-libp2p already match the signing policy and message ID of "Gossip". */
 export const startNode = me => createLibp2p({
   privateKey: me.key,

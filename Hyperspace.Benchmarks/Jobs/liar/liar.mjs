@@ -1,5 +1,4 @@
 // A js-libp2p peer that offers the public worker `convert`, and lies as its behavior specifies. It verifies no signatures.
-import '../../../Hyperspace.Tests/Support/Interop/js/polyfill.mjs'
 import { createHash, randomBytes, randomUUID } from 'node:crypto'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Interop.JsLibp2p;
 
-/// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
+/// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
 [Collection(JsLibp2pCollection.Name)]
 [Nightly]
 public class GossipSubV12InteropTests(JsLibp2pFixture js)

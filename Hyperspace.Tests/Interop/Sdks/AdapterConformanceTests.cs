@@ -278,8 +278,7 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
     public async Task JavaScript_adapters_follow_hosted_tools_handoffs_and_stored_conversations()
     {
         await InstallAsync();
-        var node = FrameworkAgent.FindProgram("node");
-        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf(ConformanceAgent.Folder), null, node, "features.mjs"));
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf(ConformanceAgent.Folder), null, "node", "features.mjs"));
     }
 
     [ThoroughTheory]

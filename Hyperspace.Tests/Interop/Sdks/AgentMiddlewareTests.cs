@@ -260,10 +260,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
     {
         sdk.SkipIfUnavailable();
         var folder = Repository.PathOf("examples/support-agent");
-        var path = $"PATH={Path.GetDirectoryName(FrameworkAgent.FindProgram("node"))}:{Environment.GetEnvironmentVariable("PATH")}";
-        var output = TypeScriptSdk.AssertSuccess(
-            await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}triage", "support")
-        );
+        var output = TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, null, "npm", "start", "--silent", "--", $"{Url}triage", "support"));
         var rounds = output.Split('\n').Where(line => line.StartsWith("Round", StringComparison.Ordinal)).Select(line => line.Count('#')).ToList();
         Assert.Equal(24, rounds[0]);
         Assert.InRange(rounds[^1], 32, 40);

@@ -22,8 +22,6 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
 
     public string TaskType { get; } = "support";
 
-    public string Node { get; } = FrameworkAgent.FindProgram("node");
-
     public string Server { get; } = Path.Combine(NpmFolder.PathOf(Folder), "database-server.mjs");
 
     public string ApiKey { get; init; } = "none";
@@ -60,7 +58,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
             {
                 "langchain-python" => TypeScriptSdk.RunAsync(python, Data, FrameworkAgent.FindProgram("python"), arguments),
                 "openai-agents-python" => TypeScriptSdk.RunAsync(python, Data, FrameworkAgent.FindProgram("python", "python-partners-1"), arguments),
-                _ => TypeScriptSdk.RunAsync(NpmFolder.PathOf(Folder), Data, Node, "conformance.mjs", job),
+                _ => TypeScriptSdk.RunAsync(NpmFolder.PathOf(Folder), Data, "node", "conformance.mjs", job),
             }
         );
         return JsonSerializer.Deserialize<Report>(TypeScriptSdk.AssertSuccess(run), FrameworkAgent.Json)!;
@@ -84,7 +82,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
         var warnings = new ConcurrentQueue<string>();
         using var client = new HyperspaceClient(new() { DataDirectory = Data });
         using var model = new OpenAI.Chat.ChatClient("support", new ApiKeyCredential(ApiKey), new() { Endpoint = Url }).AsIChatClient();
-        await using var mcp = await McpClient.CreateAsync(new StdioClientTransport(new() { Command = Node, Arguments = [Server] }));
+        await using var mcp = await McpClient.CreateAsync(new StdioClientTransport(new() { Command = "node", Arguments = [Server] }));
         var hyperspace = new HyperspaceMiddleware(
             new()
             {

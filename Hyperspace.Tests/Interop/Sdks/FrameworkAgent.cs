@@ -38,10 +38,11 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
     // A busy machine must not make the agent go on without its lessons.
     public int MaxWaitMs { get; init; } = 10_000;
 
-    /// <summary>Returns a program of an environment that .ci/run installs, or skips the test. The default one has Node.js 22 and LangChain.</summary>
+    /// <summary>Returns a program of an environment that .ci/run installs, or skips the test. The default one has LangChain.</summary>
     public static string FindProgram(string name, string environment = DefaultEnvironment)
     {
-        var program = GetProgramPath(name, environment);
+        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(PeerLocation.HomeDirectory, ".cache");
+        var program = Path.Combine(cache, "hyperspace", environment, "bin", name);
         Skip.IfNot(File.Exists(program), $"The environment {environment} is not installed. '.ci/run all' installs it.");
         return program;
     }
@@ -55,18 +56,11 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
 
         var folder = Path.Combine(TypeScriptSdk.Source, "..", language);
         var job = JsonSerializer.Serialize(this, Json);
-        var node = File.Exists(GetProgramPath("node")) ? GetProgramPath("node") : "node";
         var run =
             language == "python"
                 ? await TypeScriptSdk.RunAsync(folder, Data, FindProgram("python"), "-B", "-m", "tests.langchain_agent", job)
-                : await TypeScriptSdk.RunAsync(folder, Data, node, "scripts/test-agent.mjs", job);
+                : await TypeScriptSdk.RunAsync(folder, Data, "node", "scripts/test-agent.mjs", job);
         return JsonSerializer.Deserialize<Report>(TypeScriptSdk.AssertSuccess(run), Json)!;
-    }
-
-    private static string GetProgramPath(string name, string environment = DefaultEnvironment)
-    {
-        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(PeerLocation.HomeDirectory, ".cache");
-        return Path.Combine(cache, "hyperspace", environment, "bin", name);
     }
 
     private static string HandleOrder(string order, string reason)

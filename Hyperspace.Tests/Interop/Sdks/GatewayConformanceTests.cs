@@ -76,7 +76,7 @@ public sealed class GatewayConformanceTests() : RealTimeTest(usesTcp: true)
         var missing = await NpmFolder.InstallAsync(Folder);
         Skip.If(missing is not null, missing);
         var isNode = program == "node";
-        var path = isNode ? FrameworkAgent.FindProgram(program) : FrameworkAgent.FindProgram(program, "plain-clients-1");
+        var path = isNode ? program : FrameworkAgent.FindProgram(program, "plain-clients-1");
         var job = new
         {
             api,

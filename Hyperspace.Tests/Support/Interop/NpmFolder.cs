@@ -72,7 +72,7 @@ internal static class NpmFolder
     {
         if (!await Node.Value)
         {
-            return "Cannot start node. Install Node.js 20 or later to run the interop tests.";
+            return "Cannot start node. Install Node.js 26 or later to run the interop tests.";
         }
 
         var folder = PathOf(name);

@@ -90,7 +90,7 @@ async def create_openai_agent():
     from hap_sdk.openai_agents import HyperspaceMiddleware
 
     hyperspace = HyperspaceMiddleware(**options)
-    server = hyperspace.wrap_server(MCPServerStdio({"command": job["node"], "args": [job["server"]]}, client_session_timeout_seconds=60))
+    server = hyperspace.wrap_server(MCPServerStdio({"command": "node", "args": [job["server"]]}, client_session_timeout_seconds=60))
     await server.connect()
     agent = Agent(
         name="support",

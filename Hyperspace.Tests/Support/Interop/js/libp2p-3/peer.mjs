@@ -1,9 +1,3 @@
-import { WebSocket } from 'ws'
-import '../polyfill.mjs'
-
-// @libp2p/websockets 10 uses the global WebSocket, which Node.js provides only from version 22.
-globalThis.WebSocket ??= WebSocket
-
 const [{ run }, { createLibp2p }, { tcp }, { webSockets }, { noise }, { yamux }, { identify, identifyPush }, { ping }, { gossipsub }, { kadDHT, passthroughMapper }, { multiaddr }, { peerIdFromString }, { CID }, Digest, { circuitRelayTransport, circuitRelayServer }, { autoNAT }, { mdns }] = await Promise.all([
   import('../peer-common.mjs'),
   import('libp2p'),

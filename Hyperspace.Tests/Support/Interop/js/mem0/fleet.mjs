@@ -1,4 +1,4 @@
-// Measures the CPU time of Mem0's open-source library for the workload of `bench fleet`, with inference off. Requires Node.js 22.
+// Measures the CPU time of Mem0's open-source library for the workload of `bench fleet`, with inference off.
 // The embedder only hashes words, so no model's time is included.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
