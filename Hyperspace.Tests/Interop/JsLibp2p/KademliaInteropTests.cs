@@ -158,10 +158,12 @@ public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
         var key = "/hyperspace/peer/x"u8.ToArray();
         await dht.PutValueAsync(key, "+9"u8.ToArray());
 
-        // js-libp2p overwrites a better record with any valid record. Our lookup repairs its copy.
-        await PutAsync(near, "+3");
+        // js-libp2p 3.6 refuses to put a record that is worse than its own, so a newcomer sends it. Our lookup repairs the newcomer's copy.
+        var newcomer = await StartJsAsync(line, new { records = "plus" });
+        await ConnectAsync(us, dht, newcomer);
+        await PutAsync(newcomer, "+3");
         Assert.Equal("+9", await HeldAsync());
-        await Eventually.TrueAsync(async () => Text(await near.CallAsync("dhtGet", new { key = Convert.ToBase64String(key) })) == "+9");
+        await Eventually.TrueAsync(async () => Text(await newcomer.CallAsync("dhtGet", new { key = Convert.ToBase64String(key) })) == "+9");
 
         async Task<string> HeldAsync() => Encoding.UTF8.GetString((await dht.GetValueAsync("/hyperspace/peer/x"u8.ToArray()))!.Value.Span);
     }
