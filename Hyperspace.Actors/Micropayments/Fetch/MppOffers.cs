@@ -146,9 +146,12 @@ internal static class MppOffers
         return new MppCredential(challenge, payload, null).ToHeader();
     }
 
-    // Servers that run mppx 0.13 or later require a different nonce than the draft does. They are identified by a marker in each challenge.
+    // Servers that run mppx 0.13 or later require a different nonce than the draft does. They are identified by a marker in each challenge,
+    // which version 0.22 renamed.
     private static bool UsesFramedNonce(MppChallenge challenge) =>
-        challenge.Opaque is { } opaque && CanonicalJson.FromBase64Url(opaque) is { } fields && fields.ContainsKey("_mppx_nonce");
+        challenge.Opaque is { } opaque
+        && CanonicalJson.FromBase64Url(opaque) is { } fields
+        && (fields.ContainsKey("_mpp_nonce") || fields.ContainsKey("_mppx_nonce"));
 
     /// <summary>Returns the name of the header that carries the credential.</summary>
     /// <exception cref="FormatException">The challenge specifies a header that cannot be used for credentials.</exception>
