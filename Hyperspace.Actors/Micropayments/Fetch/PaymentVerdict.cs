@@ -18,6 +18,7 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
     private const int MaxReferenceLength = 256;
     private const int MaxProblemBytes = 16 * 1024;
     private const string SettlementPending = "settlement_pending";
+    private const string OutcomeUnknown = "payment-outcome-unknown";
 
     /// <summary>
     /// Whether the payment was valid but was refunded because the tool failed. Once the server reports a refund, that outcome is final, even if the request was
@@ -58,8 +59,8 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
         var reason = AsCode(GetString(x402, "errorReason")) ?? AsCode(GetString(problem, "type")?[PaymentProblem.TypePrefix.Length..]);
         var mentioned = TransactionHash().Match(detail);
 
-        // Both protocols also answer 402 when the transfer was submitted, and the chain confirms late. MPP then has only the facilitator's words.
-        var isSubmitted = reason == SettlementPending || mentioned.Success || detail.Contains(SettlementPending, StringComparison.Ordinal);
+        // Both protocols also answer 402 when the transfer was submitted, and the chain confirms late. An MPP server may only quote its facilitator.
+        var isSubmitted = reason is SettlementPending or OutcomeUnknown || mentioned.Success || detail.Contains(SettlementPending, StringComparison.Ordinal);
         var isRefused = !isSubmitted && (response.Status == 402 || (reportsNoCharge && !response.IsSuccess));
         return new PaymentVerdict(IsPaid: false, isRefused, mentioned.Success ? mentioned.Value : AsCode(GetString(x402, "transaction")))
         {
