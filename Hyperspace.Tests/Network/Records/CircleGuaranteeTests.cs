@@ -36,6 +36,7 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
     {
         await _carol.CallAsync(new LessonsAdd("Good."));
         var (bad, old) = (await _carol.CallAsync(new LessonsAdd("Bad.")), await _carol.CallAsync(new LessonsAdd("Old.")));
+        await SettleAsync();
         await _lee.CallAsync(new CircleConfigure(Team, ReviewLessons: isReviewed));
         await _lee.CallAsync(new LessonsAdd("New.", Replaces: old.Id));
         await Network.RunAsync(_lee.Get<CircleModeration>().RuleAsync(_lee.Get<IPeerDirectory>().Circles[0].Id, [bad.Id], restores: false));
