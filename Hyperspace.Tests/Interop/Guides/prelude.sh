@@ -160,9 +160,7 @@ call_with_each_sdk() {
   programs=$(dirname "$(readlink -f "$WORK/bin/hyperspace")")
   hyperspace lessons add "$lesson" --task-type support
   [ -e node_modules/@hyperspace/sdk ] || npm install --install-links --no-audit --no-fund --prefix . "$HOME/hyperspace/sdk/typescript"
-  local frameworks=("$DOTNET_ROOT"/shared/Microsoft.AspNetCore.App/10.*)
-  printf '%s\n' "#r \"${frameworks[0]}/Microsoft.Extensions."{Logging,DependencyInjection}'.Abstractions.dll"' \
-    "#r \"$programs/Hyperspace.Client.dll\"" 'let step = Hyperspace.Client.Api.AgentStep(Tools = [||])' \
+  printf '%s\n' "#r \"$programs/Hyperspace.Client.dll\"" 'let step = Hyperspace.Client.Api.AgentStep(Tools = [||])' \
     'printfn "%s" ((new Hyperspace.Client.HyperspaceClient()).CallAsync(step).Result.Instructions)' >step.fsx
   local -x HYPERSPACE_DATA=$WORK/no-peer PYTHONPATH=$SOURCE/sdk/python
   prints "$lesson" node -e 'new (require("@hyperspace/sdk").Hyperspace)().agent.step({ tools: [] }).then(console.log)'

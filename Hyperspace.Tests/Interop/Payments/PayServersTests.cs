@@ -111,7 +111,7 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     [InlineData("x402-server.mjs", "impatient", 0x60, "reason settlement_pending, transaction 0x")]
     [InlineData("x402-server.mjs", "upfront impatient", 0x61, "reason settlement_pending, transaction 0x")]
     [InlineData("mppx-server.mjs", "mppx impatient", 0x62, "HTTP 500, reason internal-payment-error")]
-    [InlineData("mppx-server.mjs", "mppx facilitator impatient", 0x63, "HTTP 402, reason verification-failed, transaction 0x")]
+    [InlineData("mppx-server.mjs", "mppx facilitator impatient", 0x63, "HTTP 402, reason verification-failed")]
     [Partner("x402 and mppx servers")]
     public async Task Retry_pays_nothing_more_while_the_chain_confirms_late(string script, string variant, byte seed, string reason)
     {

@@ -56,7 +56,7 @@ public class StripeServerTests
         await using var engine = await StartAsync(server, "sk_live_buyer", "pm_card_visa_chargeDeclined");
         var declined = Assert.IsType<FetchResponse>(await FetchAsync(engine, server, "declined"));
         Assert.Equal((402, FetchPayment.Refused), (declined.Status, declined.Payment));
-        Assert.Contains("Your card was declined.", declined.Body, StringComparison.Ordinal);
+        Assert.Contains("Stripe declined the payment method", declined.Body, StringComparison.Ordinal);
         await AssertBudgetAsync(engine, spent: 0, reserved: 0);
         await AssertCountsAsync(server, tokens: 1, charges: 0, declined: 1, revoked: 1);
     }

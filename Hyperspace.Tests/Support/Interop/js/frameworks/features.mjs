@@ -23,7 +23,7 @@ const requests = []
 globalThis.fetch = async (_, { body }) => {
   requests.push(JSON.parse(body))
   const choices = [{ index: 0, message: { role: 'assistant', content: 'Done.' } }]
-  const response = { id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], choices, usage }
+  const response = { id: `resp_${crypto.randomUUID()}`, created_at: 0, status: 'completed', model: 'm', output: outputs.shift() ?? [answer], choices, usage }
   if (response.output instanceof Response) return response.output
   return requests.at(-1).stream ? new Response(`data: ${JSON.stringify({ type: 'response.completed', response })}\n\n`) : Response.json(response)
 }

@@ -6,7 +6,7 @@
 //   /euro    charges in euros
 //   /counts  returns the fake API's counters
 import { createServer } from 'node:http'
-import { Mppx, Request } from 'mppx/server'
+import { Mppx, Request, Store } from 'mppx/server'
 import { charge } from 'mppx/stripe/server'
 import Stripe from 'stripe'
 import { listening } from './listening.mjs'
@@ -115,7 +115,7 @@ const server = createServer(async (req, res) => {
 })
 server.on('listening', () => {
   const client = new Stripe('sk_test_seller', { host: '127.0.0.1', port: server.address().port, protocol: 'http', maxNetworkRetries: 0, telemetry: false })
-  mppx = Mppx.create({ methods: [charge({ client, networkId: 'profile_1', paymentMethodTypes: ['card'], decimals: 2 })], secretKey: 'a'.repeat(64) })
+  mppx = Mppx.create({ methods: [charge({ client, store: Store.memory(), networkId: 'profile_1', paymentMethodTypes: ['card'], decimals: 2 })], secretKey: 'a'.repeat(64) })
 })
 listening(server)
 server.listen(0, '127.0.0.1')
