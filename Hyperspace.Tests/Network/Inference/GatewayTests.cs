@@ -220,8 +220,8 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(0.02, 10)]
-    [InlineData(10, 0.04)]
+    [AmountData(0.02, 10)]
+    [AmountData(10, 0.04)]
     public async Task Concurrent_requests_pass_the_limit_and_the_daily_share_by_at_most_one_answer(decimal limit, decimal daily)
     {
         await StartAsync(daily);

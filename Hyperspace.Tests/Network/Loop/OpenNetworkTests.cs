@@ -15,11 +15,11 @@ public sealed class OpenNetworkTests : VirtualTimeTest
     private const string ValidId = "00000042";
 
     [Theory]
-    [InlineData(0.001)]
-    [InlineData(0)]
-    public async Task First_sample_teaches_its_buyer_and_the_first_search_of_a_newcomer(double price)
+    [AmountData(0.001)]
+    [AmountData(0)]
+    public async Task First_sample_teaches_its_buyer_and_the_first_search_of_a_newcomer(decimal price)
     {
-        var good = await StartSellersAsync((decimal)price);
+        var good = await StartSellersAsync(price);
         var buyer = await JoinAsync("buyer");
         Assert.Equal((false, true, true), (await BuyAsync(buyer), await BuyAsync(buyer), await BuyAsync(buyer)));
         await Network.PassAsync(TimeSpan.FromSeconds(10));
@@ -45,12 +45,12 @@ public sealed class OpenNetworkTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData("outlines", false, 0.001)]
-    [InlineData("outlines", false, 0)]
-    [InlineData("public", true, 0.001)]
-    public async Task Feedback_through_middleware_ranks_tools_for_the_circle_and_only_on_request_for_the_public(string share, bool isPublic, double price)
+    [AmountData("outlines", false, 0.001)]
+    [AmountData("outlines", false, 0)]
+    [AmountData("public", true, 0.001)]
+    public async Task Feedback_through_middleware_ranks_tools_for_the_circle_and_only_on_request_for_the_public(string share, bool isPublic, decimal price)
     {
-        var good = await StartSellersAsync((decimal)price);
+        var good = await StartSellersAsync(price);
         var buyer = await JoinAsync("buyer", share);
         var member = await JoinAsync("member");
         await Network.CreateCircleAsync([buyer, member]);

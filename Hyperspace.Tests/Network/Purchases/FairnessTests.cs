@@ -182,9 +182,9 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData("own key", 0.01)]
-    [InlineData(GeneratedKey, 0.01)]
-    [InlineData(GeneratedKey, 0)]
+    [AmountData("own key", 0.01)]
+    [AmountData(GeneratedKey, 0.01)]
+    [AmountData(GeneratedKey, 0)]
     public async Task Canceled_call_stops_its_tool_and_only_the_next_call_is_paid(string key, decimal price)
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync();
@@ -229,11 +229,11 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(null, 0.01, 1, 0)]
-    [InlineData(GeneratedKey, 0.01, 2, 0)]
-    [InlineData(null, 0.1, 1, 0)]
-    [InlineData(null, 0.1, 1, 10)]
-    [InlineData(GeneratedKey, 0.1, 1, 10)]
+    [AmountData(null, 0.01, 1, 0)]
+    [AmountData(GeneratedKey, 0.01, 2, 0)]
+    [AmountData(null, 0.1, 1, 0)]
+    [AmountData(null, 0.1, 1, 10)]
+    [AmountData(GeneratedKey, 0.1, 1, 10)]
     public async Task Buyer_killed_with_30_calls_in_flight_has_each_result_or_the_money(string? key, decimal price, int kills, int results)
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync();

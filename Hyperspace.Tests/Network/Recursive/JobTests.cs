@@ -80,8 +80,8 @@ public sealed class JobTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(0.08, 8)]
-    [InlineData(0.055, 5)]
+    [AmountData(0.08, 8)]
+    [AmountData(0.055, 5)]
     public async Task Parallel_tasks_draw_on_one_session_until_it_is_exhausted(decimal max, int completed)
     {
         await using var item = await ServeAsync("item", _ => "done");

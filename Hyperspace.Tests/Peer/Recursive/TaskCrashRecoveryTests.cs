@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Recursive;
 /// </summary>
 public sealed class TaskCrashRecoveryTests : IAsyncLifetime
 {
-    private const double Price = 0.01;
+    private const decimal Price = 0.01m;
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(90);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-killed-tasks-");
     private readonly Dictionary<string, ChildPeer> _peers = new(StringComparer.Ordinal);
@@ -134,7 +134,7 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
 
         await Eventually.PollAsync(
             async () => (await CallAsync("caller", "state.get", new { sessionId = session }))!["budget"]!,
-            budget => budget["reserved"]!.GetValue<decimal>() == 0 && budget["spent"]!.GetValue<decimal>() == (decimal)(3 * Price),
+            budget => budget["reserved"]!.GetValue<decimal>() == 0 && budget["spent"]!.GetValue<decimal>() == 3 * Price,
             (int)MaxWait.TotalSeconds,
             diagnostics
         );
@@ -167,8 +167,8 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
             CancellationToken.None
         );
 
-    private async Task ServeAsync(string peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, double price = Price) =>
-        _agents.Add(await TaskAgent.ServeAsync(_peers[peer].ApiUrl, _peers[peer].Token, taskType, work, price, name: peer));
+    private async Task ServeAsync(string peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, decimal price = Price) =>
+        _agents.Add(await TaskAgent.ServeAsync(_peers[peer].ApiUrl, _peers[peer].Token, taskType, work, (double)price, name: peer));
 
     private Task<JsonNode?> CallAsync(string peer, string method, object parameters) =>
         _peers[peer].Api.CallAsync(method, (JsonObject?)System.Text.Json.JsonSerializer.SerializeToNode(parameters));

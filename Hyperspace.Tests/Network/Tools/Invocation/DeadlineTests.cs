@@ -47,9 +47,9 @@ public class DeadlineTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(false, 0.01)]
-    [InlineData(false, 0)]
-    [InlineData(true, 0)]
+    [AmountData(false, 0.01)]
+    [AmountData(false, 0)]
+    [AmountData(true, 0)]
     public async Task Concurrent_calls_with_the_same_key_share_one_run_even_after_the_first_times_out(bool isOwn, decimal price)
     {
         var (payer, payee, tool) = await Network.StartTradeAsync(areStrangers: true);

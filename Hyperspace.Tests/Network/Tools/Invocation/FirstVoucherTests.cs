@@ -9,8 +9,8 @@ namespace Hyperspace.Tests.Tools.Invocation;
 public sealed class FirstVoucherTests : VirtualTimeTest
 {
     [Theory]
-    [InlineData(10, 5)]
-    [InlineData(0.5, 0.5)]
+    [AmountData(10, 5)]
+    [AmountData(0.5, 0.5)]
     public async Task Concurrent_first_calls_share_one_channel_within_the_granted_credit(decimal limit, decimal deposit)
     {
         var (payer, payee, tool) = await Network.StartTradeAsync(areStrangers: true);

@@ -34,9 +34,9 @@ public sealed class LongStepTests(McpServersFixture servers) : VirtualTimeTest, 
     }
 
     [Theory]
-    [InlineData(Seller.Self, 0)]
-    [InlineData(Seller.Member, 0)]
-    [InlineData(Seller.Stranger, 0.001)]
+    [AmountData(Seller.Self, 0)]
+    [AmountData(Seller.Member, 0)]
+    [AmountData(Seller.Stranger, 0.001)]
     public async Task Silent_http_tool_runs_once_within_the_steps_timeout(Seller seller, decimal price)
     {
         await StartAsync(seller);

@@ -28,9 +28,9 @@ public class CallToolTests
     }
 
     [Theory]
-    [InlineData(true, 0.01, false)]
-    [InlineData(false, 0, false)]
-    [InlineData(false, 0.01, true)]
+    [AmountData(true, 0.01, false)]
+    [AmountData(false, 0, false)]
+    [AmountData(false, 0.01, true)]
     public async Task Paid_call_without_a_result_is_retried_once_with_the_same_key(bool ok, decimal cost, bool isSame)
     {
         var result = Result(ok, cost);

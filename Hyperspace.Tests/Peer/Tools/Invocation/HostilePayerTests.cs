@@ -115,8 +115,8 @@ public sealed class HostilePayerTests() : RealTimeTest(usesTcp: true)
     }
 
     [Theory]
-    [InlineData(0.001)]
-    [InlineData(0)]
+    [AmountData(0.001)]
+    [AmountData(0)]
     public async Task Refunded_result_cannot_be_fetched_with_any_voucher_or_without_one(decimal laterPrice)
     {
         await using var payer = await StartAsync();

@@ -73,8 +73,8 @@ public sealed class PriceLimitTests : RealTimeTest
     }
 
     [Theory]
-    [InlineData(null, 0.01)]
-    [InlineData("500", 0)]
+    [AmountData(null, 0.01)]
+    [AmountData("500", 0)]
     public async Task Only_the_lower_price_is_charged_after_a_price_drop(string? fail, decimal cost)
     {
         var tool = await _seller.OfferAsync(_tool.Url, "fallen", 1.9m);
