@@ -29,12 +29,12 @@ function readBody({ parsed_body: parsed, body }) {
 
 async function* readExchanges(folder) {
   execSync('npm install --no-package-lock --no-audit --no-fund', { cwd: new URL('.', import.meta.url), stdio: ['ignore', 2, 2] })
-  const { load } = await import('js-yaml')
+  const { YAML11_SCHEMA, load } = await import('js-yaml')
   for (const file of readdirSync(folder, { recursive: true })
     .filter(name => /cassettes.*\.yaml$/.test(name))
     .sort()) {
     const text = readFileSync(join(folder, file), 'utf8')
-    for (const { request, response } of endpoint.test(text) ? load(text).interactions : []) {
+    for (const { request, response } of endpoint.test(text) ? load(text, { schema: YAML11_SCHEMA }).interactions : []) {
       const [path, , deployment] = request.uri.match(endpoint) ?? []
       const body = path && attempt(() => JSON.parse(readBody(request)))
       if (!body?.model) continue
