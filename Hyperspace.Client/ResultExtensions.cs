@@ -49,7 +49,9 @@ public static class ResultExtensions
     /// <exception cref="HyperspaceException">TOOL_FAILED: the tool failed.</exception>
     /// <exception cref="JsonException">The output does not match the type.</exception>
     public static T GetOutput<T>(this ToolResult result) =>
-        result.Ok ? Read<T>(result.Structured ?? ApiJson.From(result.Content)) : throw new HyperspaceException(ToolErrors.Read(result), "TOOL_FAILED");
+        result.Ok
+            ? Read<T>(result.Structured ?? ApiJson.From(result.IsNull == true ? null : result.Content))
+            : throw new HyperspaceException(ToolErrors.Read(result), "TOOL_FAILED");
 
     private static T Read<T>(JsonElement? value) => (T)FunctionJson.Read(value ?? ApiJson.From(null), typeof(T))!;
 }

@@ -227,7 +227,7 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Output">
 /// The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT} with
-/// this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers".
+/// this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers". Defaults to null.
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 /// <param name="Runs">
@@ -237,7 +237,7 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 [Method("recursive.complete", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveComplete(
     [MaxLength(64)] string TaskId,
-    [MaxLength(4_194_304)] JsonElement Output,
+    [MaxLength(4_194_304)] JsonElement? Output = null,
     [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null,
     [MaxLength(WorkerRun.MaxCount)] IReadOnlyList<WorkerRun>? Runs = null
 ) : IRequest<NotedTask>;
@@ -492,7 +492,7 @@ public sealed record NotedTask(string TaskId);
 /// "(from the caller)". It has only the task's authority, so keep it out of a system prompt. Middleware adds the lessons by itself.
 /// </param>
 /// <param name="Files">The references of all files in the input. Read them with files.read.</param>
-/// <param name="Parts">The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds.</param>
+/// <param name="Parts">The input's parts, in their order. Null if "task" or "data" holds the only part, which is not null and has no metadata.</param>
 /// <param name="Metadata">The object with which the caller described the task, if any.</param>
 /// <param name="ConversationId">A UUID that all turns of one caller's conversation share, or null outside a conversation.</param>
 /// <param name="Caller">The caller whose playbook came with the task, or null if none did.</param>

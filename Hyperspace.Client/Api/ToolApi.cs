@@ -113,7 +113,7 @@ public sealed record DrainedConnection(int Unfinished);
 
 /// <summary>Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it.</summary>
 /// <param name="CallId">The call ID from the notification.</param>
-/// <param name="Output">The result, as a string or structured data.</param>
+/// <param name="Output">The result, as a string or structured data. Defaults to null.</param>
 /// <param name="Error">The reason for a failure, which the caller receives. Omit it if the call succeeded.</param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 /// <param name="Rejected">Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool.</param>
@@ -520,6 +520,7 @@ public sealed record DiscoveryTier(string Tier, int Found, double DurationMs);
 /// <param name="Budget">The session's budget after the call, or null for a retry of an earlier call.</param>
 /// <param name="Tried">For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one.</param>
 /// <param name="Files">The result's files, from its blocks and its structured output, as references that you can pass on.</param>
+/// <param name="IsNull">Present and true if the tool returned null, instead of text.</param>
 public sealed record ToolResult(
     bool Ok,
     string Content,
@@ -536,7 +537,8 @@ public sealed record ToolResult(
     TraceStep? Step = null,
     Budget? Budget = null,
     IReadOnlyList<string>? Tried = null,
-    IReadOnlyList<JsonElement>? Files = null
+    IReadOnlyList<JsonElement>? Files = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? IsNull = null
 );
 
 /// <summary>The result of a streaming tool call.</summary>

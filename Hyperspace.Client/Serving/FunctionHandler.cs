@@ -15,6 +15,7 @@ internal sealed class FunctionHandler
 
     // The parameter that receives the whole input, or null if parameters are bound by name.
     private readonly ParameterInfo? _input;
+    private readonly bool _acceptsNull;
     private readonly List<NamedInput> _namedInputs;
 
     private FunctionHandler(Delegate function, bool isWorker, IServiceProvider? services)
@@ -34,6 +35,7 @@ internal sealed class FunctionHandler
         }
 
         _input = inputs is [var only] && (isWorker || FunctionJson.IsRecord(only.ParameterType)) ? only : null;
+        _acceptsNull = _input is not null && new NullabilityInfoContext().Create(_input).WriteState == NullabilityState.Nullable;
         var options = new AIFunctionFactoryOptions
         {
             SerializerOptions = FunctionJson.Options,
@@ -73,10 +75,11 @@ internal sealed class FunctionHandler
 
     private static AssignedWork GetAssignment(AIFunctionArguments call) => (AssignedWork)call.Context![typeof(AssignedWork)]!;
 
-    private static object ReadInput(AssignedWork work, Type type) =>
+    private static object? ReadInput(AssignedWork work, Type type, bool isNullable) =>
         work.Task switch
         {
             null => FunctionJson.ReadInput(work.Call!.Params, type),
+            { Assignment.Parts: [{ Content.ValueKind: JsonValueKind.Null } part] } => isNullable ? null : FunctionJson.ReadInput(part.Content, type),
             var task when type == typeof(string) => task.Assignment.Task,
             { Files: [var file] } when type == typeof(StoredFile) => file,
             var task => FunctionJson.ReadInput(task.Assignment.Data ?? ApiJson.From(task.Assignment.Task), type),
@@ -85,7 +88,7 @@ internal sealed class FunctionHandler
     private Func<AIFunctionArguments, object?>? FindBinder(ParameterInfo parameter) =>
         parameter.ParameterType switch
         {
-            var type when parameter.Position == _input?.Position => call => ReadInput(GetAssignment(call), type),
+            var type when parameter.Position == _input?.Position => call => ReadInput(GetAssignment(call), type, _acceptsNull),
             var type when type == typeof(TaskContext) => call => GetAssignment(call).Task,
             var type when type == typeof(AssignedTask) => call => GetAssignment(call).Task?.Assignment,
             var type when type == typeof(AssignedCall) => call => GetAssignment(call).Call,

@@ -16,7 +16,7 @@ internal static class FunctionJson
             NumberHandling = JsonNumberHandling.Strict,
             RespectRequiredConstructorParameters = true,
             TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableMembersOptional } },
-            Converters = { new JsonStringEnumConverter() },
+            Converters = { new JsonStringEnumConverter(), new BigIntegerConverter() },
         };
 
     /// <summary>The options that describe optional members, and a <see cref="StoredFile"/>, whose converter hides its members.</summary>
@@ -39,9 +39,10 @@ internal static class FunctionJson
     {
         if (type == typeof(string))
         {
-            return value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText();
+            return value.ValueKind is JsonValueKind.String or JsonValueKind.Null ? value.GetString() : value.GetRawText();
         }
 
+        value = JsonBinding.Prepare(value, type, ReadOptions, path);
         try
         {
             return value.Deserialize(type, ReadOptions);
@@ -65,12 +66,7 @@ internal static class FunctionJson
     {
         try
         {
-            var value = input.ValueKind switch
-            {
-                JsonValueKind.Undefined => throw new JsonException($"{path} is missing."),
-                JsonValueKind.Null when type == typeof(string) => null,
-                _ => Read(input, type, path),
-            };
+            var value = input.ValueKind == JsonValueKind.Undefined ? throw new JsonException($"{path} is missing.") : Read(input, type, path);
             return value ?? throw new JsonException($"{path} is null.");
         }
         catch (JsonException e)

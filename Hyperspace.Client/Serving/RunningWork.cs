@@ -58,7 +58,7 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
         {
             var result = (await service.RunAsync(work, canceled).ConfigureAwait(false)).Value;
             var blocks = FunctionJson.ToBlocks(result)?.Deserialize<JsonElement[]>();
-            var output = ApiJson.From(blocks is null ? result ?? "" : "");
+            var output = ApiJson.From(blocks is null ? result : "");
             return work.Task is null ? new ToolRespond(work.Id, output, Blocks: blocks) : new RecursiveComplete(work.Id, output, blocks, work.Task.Runs);
         }
         catch (HyperspaceException e) when (e.Code is null)

@@ -83,7 +83,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return new Refusal(ErrorCodes.ToolNotFound, $"This peer has no {kind} tool '{Name}'. Search for the available tools.");
         }
 
-        return Services.Catalog.Schemas.Validate(tool.Definition.InputSchema, Command.Params);
+        return BindParameters(tool.Definition.InputSchema);
     }
 
     /// <summary>Opens the reservation, and runs the tool until it finishes, reaches its time limit or is aborted.</summary>
@@ -117,7 +117,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     private async Task<Reply<InvocationResult>> RunAsync(RegisteredTool tool, IToolRunner runner, CancellationToken limit)
     {
         var free = Amount.Zero(tool.Definition.Price.Currency);
-        var parameters = Command.Params.Length == 0 ? "{}" : Command.Params;
+        var parameters = Parameters.Length == 0 ? "{}" : Parameters;
         var call = new PricedCall(LocalKey, new ToolPrice(free))
         {
             OnProgress = OnProgress,

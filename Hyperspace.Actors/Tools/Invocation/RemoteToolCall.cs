@@ -367,7 +367,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var invalid = Validate(tool);
         if (tool is not null)
         {
-            invalid ??= Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params);
+            invalid ??= BindParameters(tool.InputSchema);
         }
 
         var unapproved = Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
@@ -592,7 +592,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         {
             RequestId = Reservation.Id,
             Tool = Name,
-            Params = Command.Params,
+            Params = Parameters,
             Voucher = purchase.First?.Voucher,
             Opening = _settlement is null ? purchase.First?.Opening : null,
             Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price, HasNoRefunds: !_expectsRefunds)) : null,

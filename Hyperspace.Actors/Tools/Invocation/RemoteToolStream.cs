@@ -134,7 +134,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         {
             RequestId = Reservation.Id,
             Tool = Name,
-            Params = Command.Params,
+            Params = Parameters,
             Voucher = purchase.First?.Voucher,
             Opening = purchase.First?.Opening,
             LimitMicro = purchase.Authorized.MicroUnits,

@@ -42,6 +42,7 @@ internal abstract class ToolCall : IDisposable
     {
         Services = services;
         Command = command;
+        Parameters = command.Params;
         Name = name;
         _started = services.Peer.Time.GetTimestamp();
         _timer = new TimedCancellation(RemainingTime, services.Peer.Time);
@@ -67,6 +68,9 @@ internal abstract class ToolCall : IDisposable
     protected string Name { get; }
 
     protected Reservation Reservation { get; }
+
+    /// <summary>The parameters that the tool receives. After <see cref="BindParameters"/>, they have the names of its schema.</summary>
+    protected string Parameters { get; private set; }
 
     /// <summary>The files in the parameters.</summary>
     protected IReadOnlyList<FileRef> InputFiles => field ??= FileRef.FindAll(Command.Params);
@@ -212,6 +216,14 @@ internal abstract class ToolCall : IDisposable
 
     /// <summary>Tries the call once.</summary>
     protected abstract Task<Reply<InvocationResult>> ExecuteAsync();
+
+    /// <summary>Sets <see cref="Parameters"/> for a tool's schema, and returns a refusal if they do not match it.</summary>
+    protected Refusal? BindParameters(string schema)
+    {
+        var matched = Services.Catalog.Schemas.MatchNames(schema, Command.Params);
+        Parameters = matched.Value ?? Command.Params;
+        return matched.Refusal ?? Services.Catalog.Schemas.Validate(schema, Parameters);
+    }
 
     /// <summary>Waits in this peer's queue, unless the call already has its turn. Returns a refusal if the wait ends without a turn.</summary>
     protected async ValueTask<Refusal?> WaitForTurnAsync()

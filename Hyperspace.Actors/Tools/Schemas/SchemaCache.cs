@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -64,6 +65,12 @@ internal sealed class SchemaCache
             return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters are not valid JSON: " + e.Message);
         }
     }
+
+    /// <inheritdoc cref="MemberNames.Match(string)"/>
+    public Reply<string> MatchNames(string schema, string parameters) =>
+        parameters.Length is > 0 and <= ToolLimits.MaxParametersLength && schema.Length > 0 && GetOrCompile(schema) is { } compiled
+            ? new MemberNames(compiled).Match(parameters)
+            : parameters;
 
     /// <summary>
     /// Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Validate"/>.

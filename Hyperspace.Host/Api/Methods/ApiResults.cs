@@ -153,7 +153,8 @@ internal static class ApiResults
             ToolResultReward.Compute(result.Ok, result.Content, result.Structured, parameters),
             result.Session is { Trace: [var step] } ? From(step) : null,
             result.Session is { } session ? From(session.Budget) : null,
-            Files: ToReferences(result.Files)
+            Files: ToReferences(result.Files),
+            IsNull: result.Structured is "null" ? true : null
         );
 
     public static Dto.Receipt? From(PaymentReceipt? receipt) =>

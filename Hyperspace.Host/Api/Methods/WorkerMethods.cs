@@ -6,6 +6,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
@@ -49,7 +50,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             ApiMethod.Create(
                 async (Dto.ToolRespond request, CancellationToken ct) =>
                 {
-                    var result = CreateResult(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks, request.Exception);
+                    var result = CreateResult(request.CallId, FormatOutput(request.Output, request.Blocks), request.Error, request.Blocks, request.Exception);
                     return new Dto.AnsweredCall(await ReportAsync(result with { IsRejected = request.Rejected }, ct));
                 }
             ),
@@ -136,7 +137,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
 
     private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken cancellationToken)
     {
-        var result = CreateResult(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks);
+        var result = CreateResult(request.TaskId, FormatOutput(request.Output, request.Blocks), error: null, request.Blocks);
         var runs = ApiResults.MapAll(request.Runs ?? [], run => new MiddlewareRun(run.Id, run.TaskType, actors.Scope.Audience));
         return new(await ReportAsync(result with { Runs = runs }, cancellationToken));
     }
@@ -146,6 +147,10 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         var drain = new WorkerCommands.Drain(request.ConnectionId, TimeSpan.FromMilliseconds(request.TimeoutMs), TokenId);
         return new((await actors.AskAsync<ActorKeys.Workers, WorkerDrained>(drain, drain.Timeout + RegistrationTimeout, cancellationToken)).Unfinished);
     }
+
+    // Blocks without an output are the whole result.
+    private static string FormatOutput(JsonElement? output, IReadOnlyList<JsonElement>? blocks) =>
+        output?.GetRawText() ?? (blocks is { Count: > 0 } ? "\"\"" : "null");
 
     private static WorkerCommands.Complete CreateResult(
         string id,
@@ -183,6 +188,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         {
             _workers = workers;
             _client = client;
+            var schema = serve.Tool is { } tool && JsonSchema.TryCompile(tool.InputSchema, out var compiled, out _) ? compiled : null;
             Receive<WorkerRegistered>(serving => served.TrySetResult(serving));
             Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.FromRefusal(refusal)));
 
@@ -209,7 +215,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         ApiResults.MapAll(task.Answers, ToAnswer),
                         lessons.Lessons,
                         ApiResults.ToReferences(sent),
-                        message.Parts is [{ Metadata: null }] ? null : ApiResults.MapAll(message.Parts, ToPart),
+                        message.Parts is [{ Metadata: null, Content: not "null" }] ? null : ApiResults.MapAll(message.Parts, ToPart),
                         ApiResults.ToJsonElement(message.Metadata),
                         message.ConversationId,
                         lessons.Caller is { } caller ? new(caller.ToString().ToLowerInvariant(), lessons.IsHeldOut, task.Lessons!.IsReviewable) : null
@@ -220,11 +226,13 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             Receive<CallAssigned>(call =>
                 RunTask(async () =>
                 {
-                    var parameters = ApiResults.ToJsonElement(call.Params)!.Value;
+                    // A caller without a peer sends its own spelling.
+                    var matched = schema is null ? call.Params : new MemberNames(schema).Match(call.Params);
+                    var parameters = ApiResults.ToJsonElement(matched.Value ?? call.Params)!.Value;
                     Deliver(
                         call.WorkId,
                         new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent),
-                        await grant(FileRef.FindAll(call.Params))
+                        matched.Refusal ?? await grant(FileRef.FindAll(call.Params))
                     );
                 })
             );

@@ -17,6 +17,7 @@ public class PythonSdkTests
     [InlineData("test_calls")]
     [InlineData("test_functions")]
     [InlineData("test_typed")]
+    [InlineData("test_values")]
     [InlineData("test_outages")]
     [InlineData("test_silence")]
     [InlineData("test_running_task")]
@@ -35,7 +36,17 @@ public class PythonSdkTests
     [ThoroughFact]
     [Partner("pydantic")]
     public Task Python_SDK_tests_pass_with_pydantic() =>
-        AssertPassesAsync(Folder, PythonWithPydantic, "-m", "unittest", "tests.test_pydantic", "tests.test_functions", "tests.test_typed", "tests.test_calls");
+        AssertPassesAsync(
+            Folder,
+            PythonWithPydantic,
+            "-m",
+            "unittest",
+            "tests.test_pydantic",
+            "tests.test_functions",
+            "tests.test_typed",
+            "tests.test_values",
+            "tests.test_calls"
+        );
 
     [ThoroughFact]
     [Partner("mypy")]

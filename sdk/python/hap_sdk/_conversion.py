@@ -19,7 +19,9 @@ from decimal import Decimal
 from enum import Enum
 from typing import Annotated, Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple, Union, cast, get_args, get_origin, get_type_hints
 
-from . import _pydantic
+from . import _json, _pydantic
+from ._json import LongDecimal
+from ._names import fold, match_names
 from .errors import Mismatch
 from .files import File, StoredFile
 
@@ -44,13 +46,12 @@ class Converter:
     def read(self, value: Any, path: str = "$") -> Any:
         """Convert a whole value. A str accepts any value, and data may arrive as JSON text, which is all that a model or a command line can send."""
         if self.schema == {"type": "string"} and not isinstance(value, (str, type(None))):
-            return json.dumps(value, ensure_ascii=False)
+            return _json.dumps(value)
         try:
             return self.convert(value, path)
         except Mismatch as mismatch:
             try:
-                # A handler's None travels as empty text.
-                parsed = None if value == "" else json.loads(cast(str, value))
+                parsed = _json.loads(cast(str, value))
             except (TypeError, ValueError, RecursionError):
                 raise mismatch from None
         return self.convert(parsed, path)
@@ -104,13 +105,13 @@ class Converters:
         return self._create_class(hint, type(None) if kind is None else kind, inner)
 
     def create_object(self, members: Mapping[str, Member], build: Callable[..., Any] = dict) -> Converter:
-        """Return the converter of an object. It drops unknown members, which can be those of a later version."""
+        """Return the converter of an object. It matches names in any style, and drops unknown members, which can be those of a later version."""
         converters = {name: self._create_member(name, member.hint) for name, member in members.items()}
         required = [name for name, member in members.items() if member.is_required]
         omitted = {name: None for name, member in members.items() if not member.has_default}
 
         def convert(value: Any, path: str) -> Any:
-            given: Dict[str, Any] = _require(value, dict, path, "an object")
+            given = match_names(_require(value, dict, path, "an object"), members, path)
             for name in required:
                 if name not in given:
                     raise Mismatch(f"{path}.{name}", "is missing")
@@ -234,7 +235,7 @@ def _create_union(parts: List[Converter]) -> Converter:
         # A record that knows more of the value's members loses less of it, and an int stays an int.
         def rank(part: Converter) -> int:
             if isinstance(value, dict):
-                return len(part.schema.get("properties", {}).keys() & cast(Dict[str, Any], value).keys())
+                return len({*map(fold, part.schema.get("properties", ()))} & {*map(fold, cast(Dict[str, Any], value))})
             return int(part is _SCALARS[int])
 
         failures: List[Mismatch] = []
@@ -303,10 +304,19 @@ def _create_scalar(schema: Schema, expected: str, accepted: Tuple[type, ...], pa
     return Converter(schema, convert)
 
 
-def _parse_integer(number: Union[int, float]) -> int:
-    if int(number) != number:
+def _parse_integer(number: Union[int, float, Decimal]) -> int:
+    exact = _parse_decimal(number)
+    if exact.adjusted() > _json.MAX_INTEGER_DIGITS or int(exact) != exact:
         raise ValueError
-    return int(number)
+    return int(exact)
+
+
+def _convert_float(value: Any, path: str) -> float:
+    if type(value) not in (int, float, LongDecimal):
+        raise Mismatch(path, "must be a number")
+    if not _json.fits_float(value):
+        raise Mismatch(path, "has more digits than a float holds", "Round it, or declare a Decimal")
+    return float(value)
 
 
 def _parse_decimal(number: Any) -> Decimal:
@@ -326,11 +336,11 @@ def _create_time(kind: Any, name: str) -> Converter:
 
 _SCALARS: Mapping[Any, Converter] = {
     str: _create_scalar({"type": "string"}, "a string", (str,)),
-    int: _create_scalar({"type": "integer"}, "an integer", (int, float), _parse_integer),
-    float: _create_scalar({"type": "number"}, "a number", (int, float), float),
+    int: _create_scalar({"type": "integer"}, "an integer", (int, float, LongDecimal), _parse_integer),
+    float: Converter({"type": "number"}, _convert_float),
     bool: _create_scalar({"type": "boolean"}, "true or false", (bool,)),
     type(None): _create_scalar({"type": "null"}, "null", (type(None),)),
-    Decimal: _create_scalar({"type": ["number", "string"]}, "a decimal number", (int, float, str), _parse_decimal),
+    Decimal: _create_scalar({"type": ["number", "string"]}, "a decimal number", (int, float, LongDecimal, str), _parse_decimal),
     bytes: _create_scalar({"type": "string", "contentEncoding": "base64"}, "base64", (str,), lambda text: base64.b64decode(text, validate=True)),
     uuid.UUID: _create_scalar({"type": "string", "format": "uuid"}, "a UUID", (str,), uuid.UUID),
     datetime.datetime: _create_time(datetime.datetime, "date-time"),

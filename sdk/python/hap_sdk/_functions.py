@@ -13,6 +13,7 @@ from typing import Annotated, Any, Callable, Dict, Generator, Iterator, List, Ma
 
 from . import _pydantic, api
 from ._conversion import Converter, Converters, Member, Schema, list_alternatives, resolve_hints
+from ._names import match_names
 from ._task import Task
 from .errors import InputMismatch, Mismatch
 from .files import StoredFile
@@ -98,6 +99,7 @@ class Function:
 
         def convert(given: Any, path: str) -> Dict[str, Any]:
             arguments = {name: field.get_default(call_default_factory=True) for name, field in fields.items()}
+            given = match_names(given, named.schema["properties"], path)
             arguments.update(named.convert(given, path))
             if other:
                 arguments.update({name: other.convert(value, f"{path}.*") for name, value in given.items() if name not in declared})
@@ -112,6 +114,8 @@ class Function:
         def read(task: Task) -> Any:
             if kinds == [StoredFile] and len(task.files) == 1:
                 return task.files[0]
+            if [part.get("content") for part in task.get("parts") or ()] == [None]:
+                return self._read(converter, None)
             return self._read(converter, task.task if task.data is None or kinds == [str] else task.data)
 
         return read

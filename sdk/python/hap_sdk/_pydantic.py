@@ -9,8 +9,11 @@ import logging
 import sys
 import uuid
 from contextvars import ContextVar
+from decimal import Decimal
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Set, Tuple, cast
 
+from ._json import LongDecimal, fits_float
+from ._names import match_schema
 from .errors import Mismatch
 from .records import Record
 
@@ -57,13 +60,19 @@ def adapt(hint: Any, definitions: Dict[str, Any]) -> Tuple[Dict[str, Any], Calla
     members: Set[str] = {member for part in _walk([schema, definitions]) if isinstance(part, dict) for member in cast(Any, part).get("properties") or ()}
 
     def convert(value: Any, path: str) -> Any:
-        # A strict model accepts a date or an enum only from JSON, but JSON cannot hold a file.
-        has_file = any(isinstance(part, Record) and hasattr(type(part), "_transfers") for part in _walk(value))
+        value = match_schema(value, [schema], definitions, path)
+        parts = list(_walk(value))
+        # A strict model accepts a date or an enum only from JSON, but JSON cannot hold a file, and pydantic's parser rounds a long decimal.
+        needs_objects = any(isinstance(part, LongDecimal) or (isinstance(part, Record) and hasattr(type(part), "_transfers")) for part in parts)
         try:
-            return adapter.validate_python(value) if has_file else adapter.validate_json(json.dumps(value))
+            result = adapter.validate_python(value) if needs_objects else adapter.validate_json(json.dumps(value))
         except pydantic.ValidationError as error:
             first, *others = [_describe(problem, value, path, members) for problem in error.errors()[:_MAX_LISTED_ERRORS]]
             raise Mismatch(first.path, first.problem, first.detail, others) from None
+        rounded = {float(Decimal(part)) for part in parts if type(part) in (int, LongDecimal) and not fits_float(part)}
+        if rounded and any(type(part) is float and part in rounded for part in _walk(adapter.dump_python(result, warnings=False))):
+            raise Mismatch(path, "has a number with more digits than a float holds", "Round it, or declare a Decimal")
+        return result
 
     return schema, convert
 
@@ -164,7 +173,7 @@ def _describe(error: Mapping[str, Any], value: Any, path: str, members: Set[str]
 
 def _walk(value: Any) -> Iterator[Any]:
     yield value
-    if isinstance(value, (dict, list)):
+    if isinstance(value, (dict, list, tuple, set, frozenset)):
         for part in cast(Any, value.values() if isinstance(value, dict) else value):
             yield from _walk(part)
 

@@ -39,7 +39,8 @@ class ToolOutput(Record):
         """Return the tool's output as a type. Raises HAPError with the code TOOL_FAILED if the tool failed, and ValueError if the output does not match."""
         if not self["ok"]:
             raise HAPError("TOOL_FAILED", read_tool_error(self), data=self)
-        return read_as(kind, self["content"] if self.get("structured") is None else self["structured"])
+        is_text = self.get("structured") is None and not self.get("isNull")
+        return read_as(kind, self["content"] if is_text else self.get("structured"))
 
 
 class QuestionData(Record):

@@ -16,7 +16,7 @@ from enum import Enum
 from pathlib import PurePath
 from typing import Any, Dict, Iterable, Mapping, Optional, Tuple, Union, cast
 
-from . import _pydantic
+from . import _json, _pydantic
 from .errors import HAPError
 from ._http import NoResponse
 
@@ -55,7 +55,7 @@ def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
 
 def encode(value: Any) -> bytes:
     """Encode a value as JSON. Non-ASCII text is not escaped, because escapes would triple its size."""
-    text = json.dumps(value, allow_nan=False, ensure_ascii=False, default=_to_json)
+    text = _json.dumps(value, _to_json)
     try:
         return text.encode()
     except UnicodeEncodeError:
@@ -105,7 +105,7 @@ def to_recordable(value: Any, parents: Tuple[int, ...] = ()) -> Any:
 def result(response: Union[str, bytes]) -> Any:
     """Parse a response and return its result. Raises HAPError for an error response."""
     try:
-        return result_of(json.loads(response))
+        return result_of(_json.loads(response))
     except ValueError as error:
         raise NoResponse("The response is incomplete or is not valid JSON.", was_sent=True) from error
 

@@ -2,6 +2,7 @@ import { LocalTransport } from '#node'
 import { type CallOptions, type Method, type RecursiveAnswerParams, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
 import { BurstCounter } from './bursts.js'
 import { HyperspaceError } from './errors.js'
+import { parseJson, stringifyJson, writeBigInt } from './json.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
 import { parseWithFiles, uploadAll, withEncodedBody } from './stored-files.js'
@@ -27,6 +28,10 @@ const minStableConnectionMs = 5000
 const sendsFiles = /^(recursive\.(run|answer|complete)|tool\.(invoke|respond)|micropayments\.fetch)$/
 // Only these methods return references that the peer has checked.
 const returnsFiles = /^(recursive\.(?!plan)\w+|tool\.(invoke|recover|serve)|micropayments\.fetch|bridge\.settleMPP)$/
+// Frameworks pass a tool's schema to JSON.stringify, and its bounds can be those of a 64-bit integer.
+const returnsSchemas = /^(agent\.|matrix\.|tool\.(discover|list))/
+// These methods record an agent's own values, so they accept any value.
+const recordsValues = /^(agent\.step|selfImproving\.recordTrajectory)$/
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
 /** Returns a key for a tool call. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded. */
@@ -162,7 +167,8 @@ export class Connection {
 
   #parse({ method }: Call, json: string): Message {
     try {
-      return (returnsFiles.test(method) ? parseWithFiles(this, json) : JSON.parse(json)) as Message
+      if (returnsSchemas.test(method)) return JSON.parse(json) as Message
+      return (returnsFiles.test(method) ? parseWithFiles(this, json) : parseJson(json)) as Message
     } catch (error) {
       // A proxy that ends a response by closing its connection can cut it off after the heartbeats.
       throw error instanceof SyntaxError ? new NoResponseError(true, 'its response is incomplete') : error
@@ -251,7 +257,8 @@ class Call {
     const isRun = method === 'selfImproving.recordTrajectory'
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
     if (typeof retryPolicy === 'string') this.key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : crypto.randomUUID()))
-    this.body = replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named }))
+    const request = { jsonrpc: '2.0', id: this.id, method, params: named }
+    this.body = replaceUnpairedSurrogates(recordsValues.test(method) ? JSON.stringify(request, writeBigInt) : stringifyJson(request))
   }
 
   /** Returns the body with more parameters. The others are not read again, because their caller may have changed them since. */

@@ -1,4 +1,5 @@
 import { inspect } from '#node'
+import { writeBigInt } from './json.js'
 
 type Fields = Record<string, unknown>
 
@@ -11,7 +12,7 @@ const textFields = ['input', 'output', 'observation', 'thought', 'error']
 /** Returns a copy of a run that fits into a request. The peer shortens it further, and returns the warning. */
 export function fitRun(run: Fields): Fields {
   let fitted = mapValues(run, toRecordable)
-  for (let length = maxTextLength; length >= minTextLength && new Blob([JSON.stringify(fitted)]).size > maxBytes; length /= 2) {
+  for (let length = maxTextLength; length >= minTextLength && new Blob([JSON.stringify(fitted, writeBigInt)]).size > maxBytes; length /= 2) {
     fitted = mapValues(fitted, value => truncate(value, length))
   }
   return fitted
@@ -26,7 +27,7 @@ function mapValues(part: Fields, convert: (value: unknown) => unknown): Fields {
 
 function toRecordable(value: unknown): unknown {
   try {
-    JSON.stringify(value)
+    JSON.stringify(value, writeBigInt)
     return value
   } catch {
     return `[not JSON: ${inspect(value)}]`
@@ -34,7 +35,7 @@ function toRecordable(value: unknown): unknown {
 }
 
 function truncate(value: unknown, length: number): unknown {
-  const text = typeof value === 'string' ? value : (JSON.stringify(value) ?? '')
+  const text = typeof value === 'string' ? value : (JSON.stringify(value, writeBigInt) ?? '')
   if (text.length <= length) return value
   // The last word is dropped, because the peer would not recognize a part of a secret.
   const end = Math.max(...[' ', '"', '\n'].map(separator => text.lastIndexOf(separator, length) + 1), length - maxWordLength)

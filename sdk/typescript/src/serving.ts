@@ -2,6 +2,7 @@ import { inspect } from '#node'
 import type { AssignedTask, HandlerFault, ToolOffer, WorkerRun } from './api.js'
 import { type Connection, type Message, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
+import { stringifyJson } from './json.js'
 import { RunningTask, runHandler } from './running-task.js'
 import { uploadAll, withLinks } from './stored-files.js'
 
@@ -156,7 +157,7 @@ export class Server implements Offer {
     const { signal } = work.stop
     const task = this.#servesCalls ? undefined : new RunningTask(this.#connection, assigned as AssignedTask)
     try {
-      const output = (await runHandler(task, () => this.#service.run(assigned as never, signal))) ?? ''
+      const output = (await runHandler(task, () => this.#service.run(assigned as never, signal))) ?? null
       work.result = { output: withLinks(output), ...(task?.runs.length ? { runs: task.runs } : {}) }
     } catch (error) {
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
@@ -176,7 +177,7 @@ export class Server implements Offer {
     const hasFailed = !result || 'error' in result
     try {
       if (!hasFailed) result.output = await (work.upload ??= Promise.resolve(uploadAll(this.#connection, result.output, options)))
-      if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
+      if (new Blob([stringifyJson(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
       if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, options)
       else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, options)
       if (work.expectsDelivery) this.#park(work)

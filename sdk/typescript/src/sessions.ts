@@ -1,6 +1,7 @@
 import type { Session, ToolResult, TraceStep } from './api.js'
 import { type Connection, isPeerErrorCode } from './connection.js'
 import { HyperspaceError } from './errors.js'
+import { writeBigInt } from './json.js'
 
 // A local trace has the same bounds as the peer's.
 const maxSteps = 10_000
@@ -103,7 +104,7 @@ class Tracker {
     const trace = this.session.trace as TraceStep[]
     const at = this.#search(step.index)
     trace.splice(at, trace[at]?.index === step.index ? 1 : 0, step)
-    const length = JSON.stringify([step.input, step.output]).length
+    const length = JSON.stringify([step.input, step.output], writeBigInt).length
     this.#forgetText(step.index)
     this.#lengths.set(step.index, length)
     this.#textLength += length

@@ -2,6 +2,7 @@ import { readStream, sizeOf, writeStream } from '#node'
 import type { CallOptions } from './api.js'
 import { type Connection, readBody } from './connection.js'
 import { HyperspaceError } from './errors.js'
+import { parseJson } from './json.js'
 import { NoResponseError, type PeerRequest } from './transport.js'
 
 // A stream of up to this size is held in memory, so that its upload can be repeated.
@@ -243,7 +244,7 @@ export function withLinks(result: unknown): unknown {
 
 /** Parses a message of the peer, and turns its references into files. */
 export function parseWithFiles(connection: Connection, json: string): unknown {
-  return JSON.parse(json, json.includes('"$file"') ? (_, value) => (isReference(value) ? new StoredFile(connection, value) : value) : undefined)
+  return parseJson(json, json.includes('"$file"') ? value => (isReference(value) ? new StoredFile(connection, value) : value) : undefined)
 }
 
 function mapFiles(value: unknown, replace: (file: FileSource | StoredFile) => unknown, depth = 0): unknown {
@@ -252,7 +253,7 @@ function mapFiles(value: unknown, replace: (file: FileSource | StoredFile) => un
   if (isFile(value)) return replace(value)
   // Parsed text, such as a model's answer, could otherwise name any file that this client may read.
   if (isReference(value)) throw new TypeError("A plain object with '$file' is not sent. Pass the StoredFile itself, or files.open(reference).")
-  if (typeof Object(value).toJSON === 'function') return value
+  if (typeof Object(value).toJSON === 'function' || value instanceof Map || value instanceof Set) return value
   if (Array.isArray(value)) return value.map(item => mapFiles(item, replace, depth + 1))
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, mapFiles(member, replace, depth + 1)]))
 }

@@ -1,4 +1,5 @@
 import type { RecursiveRunParams, TaskResult } from './api.js'
+import { writeBigInt } from './json.js'
 
 const intervalMs = 3000
 const maxRememberedReasons = 256
@@ -18,7 +19,7 @@ export class WaitMonitor {
 
   /** Watches the task of a request while that request runs. */
   async watch(wait: Wait, send: () => Promise<unknown>): Promise<unknown> {
-    const kind = [wait.taskType, wait.worker, ...new Set(JSON.stringify(wait.plan)?.match(/"(taskType|tool)":"[^"]*"/g))].join()
+    const kind = [wait.taskType, wait.worker, ...new Set(JSON.stringify(wait.plan, writeBigInt)?.match(/"(taskType|tool)":"[^"]*"/g))].join()
     const watched = this.#kinds.get(kind) ?? this.#start()
     this.#kinds.set(kind, watched)
     watched.waits.add(wait)

@@ -14,6 +14,7 @@ from weakref import WeakSet
 
 from .. import _rpc as rpc
 from .._http import Address, NoResponse
+from .._json import LongDecimal
 from ..errors import HAPError
 from ..files import File, StoredFile
 from .exchange import receive_file, send_file
@@ -187,7 +188,7 @@ class Transfers:
         return self.bind(members) if _is_reference(members) else {name: self._bind_all(member) for name, member in members.items()}
 
     async def _upload_all(self, value: Any, streams: Dict[Any, StoredFile], depth: int = 0) -> Any:
-        if value is None or isinstance(value, (str, int, float, StoredFile)):
+        if value is None or isinstance(value, (str, int, float, LongDecimal, StoredFile)):
             return value
         if depth > _MAX_DEPTH:
             raise ValueError(f"The value is circular, or has more than {_MAX_DEPTH} levels.")

@@ -195,7 +195,7 @@ class Offer(Startable):
         try:
             with handling(task):
                 output = self._handler(work)
-            result = {"output": "" if output is None else output, **({"runs": list(task.runs)} if task and task.runs else {})}
+            result = {"output": output, **({"runs": list(task.runs)} if task and task.runs else {})}
         except (Exception, CancelledError) as error:
             # If only an operation inside the handler was cancelled, report the work as failed.
             if isinstance(error, CancelledError) and work.is_cancelled:

@@ -3,10 +3,9 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any, Dict, Mapping, Optional
 
-from .. import _rpc as rpc
+from .. import _json, _rpc as rpc
 from .. import api
 from ..errors import HAPError
 from .._http import Address, NoResponse
@@ -73,7 +72,7 @@ class Stream:
         line = lines.next()
         if line is None:
             raise NoResponse("The peer closed the connection.", was_sent=True)
-        message: Dict[str, Any] = json.loads(line)
+        message: Dict[str, Any] = _json.loads(line)
         if "id" in message:
             rpc.result_of(message)
         return message
