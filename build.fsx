@@ -24,6 +24,7 @@ let dotnet arguments = run "dotnet" arguments
 let solution = "Hyperspace.sln"
 let solidity = "Hyperspace.Actors/Micropayments/solidity"
 let dashboard = "Hyperspace.Host/dashboard"
+let lint = ".ci/lint/lint.mjs"
 let release = [ "-c"; "Release" ]
 
 let runtime =
@@ -56,10 +57,12 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           dotnet [ "format"; "style"; solution; "--no-restore" ]
           dotnet [ "csharpier"; "format"; "." ]
+          run "node" [ lint; "--fix" ]
       "check-format", "Check that the code is formatted.", [ "restore" ],
       fun () ->
           dotnet [ "csharpier"; "check"; "." ]
           dotnet [ "format"; "style"; solution; "--no-restore"; "--verify-no-changes" ]
+          run "node" [ lint ]
       "bench", "Run the benchmarks in docs/reference/benchmarks.md that need no data set, simulator or soak run.", [],
       fun () ->
            for scenario in [ "loop"; "libp2p"; "payments"; "scale" ] do
