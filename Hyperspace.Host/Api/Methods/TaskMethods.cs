@@ -470,7 +470,7 @@ internal sealed class TaskMethods(
     }
 
     // The ID is derived, so that two callers or a retry never pay for the remaining steps twice.
-    private static TaskId GetSuccessorId(TaskId task) => new(DeriveTaskId($"resume\n{task}"));
+    public static TaskId GetSuccessorId(TaskId task) => new(DeriveTaskId($"resume\n{task}"));
 
     private static Refusal? ValidateResume(TaskView task)
     {
