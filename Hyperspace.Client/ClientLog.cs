@@ -46,6 +46,13 @@ internal static partial class ClientLog
     [LoggerMessage(EventId = 11, Level = LogLevel.Debug, Message = "The progress of a task is unavailable. {Reason}")]
     public static partial void ProgressUnavailable(this ILogger logger, string reason);
 
+    [LoggerMessage(
+        EventId = 12,
+        Level = LogLevel.Warning,
+        Message = "The peer did not confirm the cancellation, so work may continue. Check 'hyperspace task list'. {Reason}"
+    )]
+    public static partial void AbortUnconfirmed(this ILogger logger, string reason);
+
     private sealed class StandardErrorLogger : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)

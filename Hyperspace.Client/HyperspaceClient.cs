@@ -125,7 +125,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     /// <param name="idempotencyKey">A key of your own, with which a later process receives the same task instead of paying again.</param>
     /// <param name="sessionId">The session that pays, from <see cref="StateBegin"/>. Give a batch one, so that its tasks can replace a lost worker.</param>
     /// <param name="shareLessons">Whether a worker outside your circle also receives the task type's active lessons. A stranger can keep them.</param>
-    /// <param name="cancellationToken">Cancels waiting. The task continues.</param>
+    /// <param name="cancellationToken">Cancels the task. With an idempotency key, it cancels only the waiting.</param>
     /// <exception cref="HyperspaceException">The peer rejected the task or is unreachable. A failed task is returned instead.</exception>
     public Task<TaskResult> RunTaskAsync(
         string taskType,

@@ -35,6 +35,12 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
 
     private readonly CallLimiter _limiter = new(transport.Route);
     private readonly BurstCounter _bursts = new();
+
+    // A later process can continue the tasks of a session that has an idempotency key.
+    private readonly RecentIds _keyedSessions = new();
+
+    // The tasks that returned a question to an interruptible request. The wait after the answer continues that request.
+    private readonly RecentIds _askingTasks = new();
     private volatile bool _hasReachedPeer;
 
     public PeerRoute Route => transport.Route;
@@ -49,26 +55,23 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
 
     private WaitMonitor Waits => LazyInitializer.EnsureInitialized(ref field, () => new(request => SendAsync(request, TimeSpan.Zero, default), log));
 
+    private AwaitedWork Awaited => LazyInitializer.EnsureInitialized(ref field, () => new((request, limit) => SendAsync(request, null, limit), log));
+
     /// <summary>Returns a request's result. A null timeout selects the client's.</summary>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
     public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {
         _bursts.Add(request);
-        if (request is RecursiveRun { Wait: true, IdempotencyKey: null } run)
-        {
-            request = run with { IdempotencyKey = Guid.CreateVersion7().ToString("N") };
-        }
-
         return request switch
         {
+            StateBegin { IdempotencyKey: not null } => BeginKeyedSessionAsync(request, connectTimeout, cancellationToken),
+            RecursiveRun { Wait: true, IdempotencyKey: null } run => RunTaskAsync(run, connectTimeout, cancellationToken),
+            ToolInvoke call => InvokeAsync(call with { IdempotencyKey = call.IdempotencyKey ?? PreparedCall.NewCallKey() }, connectTimeout, cancellationToken),
             RecursiveAnswer { Wait: true } answer => ContinueTaskAsync(answer with { Wait = false }, connectTimeout, cancellationToken),
             RecursiveAnswer { Round: null } answer => AnswerOpenQuestionAsync(answer, connectTimeout, cancellationToken),
             RecursiveResume { Wait: true } resume => ContinueTaskAsync(resume with { Wait = false }, connectTimeout, cancellationToken),
-            _ when CallLimiter.WaitsForTask(request) => _limiter.RunAsync(request, () => Waits.WatchAsync(request, Send), cancellationToken),
-            _ => _limiter.RunAsync(request, Send, cancellationToken),
+            _ => SendInTurnAsync(request, work: null, connectTimeout, cancellationToken),
         };
-
-        Task<JsonNode?> Send() => SendAsync(request, connectTimeout, cancellationToken);
     }
 
     /// <summary>Yields a call's messages up to its result. A subscription never ends by itself, and has a result for each connection.</summary>
@@ -156,6 +159,46 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
             Clock
         );
 
+    private Task<JsonNode?> SendInTurnAsync(IRequest request, Interruptible? work, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        return _limiter.RunAsync(request, () => AwaitAsync(work, Watch, cancellationToken), cancellationToken);
+
+        Task<JsonNode?> Watch() => CallLimiter.WaitsForTask(request) ? Waits.WatchAsync(request, Send) : Send();
+
+        Task<JsonNode?> Send() => SendAsync(request, connectTimeout, cancellationToken);
+    }
+
+    private async Task<JsonNode?> AwaitAsync(Interruptible? work, Func<Task<JsonNode?>> request, CancellationToken cancellationToken)
+    {
+        var result = await Awaited.RunAsync(work, request, cancellationToken).ConfigureAwait(false);
+        if (work is { Call: null } && (string?)result!["status"] == "input-required")
+        {
+            _askingTasks.Add((string)result["taskId"]!);
+        }
+
+        return result;
+    }
+
+    private async Task<JsonNode?> BeginKeyedSessionAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var session = await SendInTurnAsync(request, work: null, connectTimeout, cancellationToken).ConfigureAwait(false);
+        _keyedSessions.Add((string)session!["id"]!);
+        return session;
+    }
+
+    private Task<JsonNode?> RunTaskAsync(RecursiveRun run, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var key = Guid.CreateVersion7().ToString("N");
+        var work = _keyedSessions.Contains(run.SessionId) ? null : new Interruptible(key, IsInHandler: run.HandlerSessionId is not null);
+        return SendInTurnAsync(run with { IdempotencyKey = key }, work, connectTimeout, cancellationToken);
+    }
+
+    private Task<JsonNode?> InvokeAsync(ToolInvoke call, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var work = new Interruptible(Call: new(call.SessionId, call.IdempotencyKey!), IsInHandler: call.HandlerSessionId is not null);
+        return SendInTurnAsync(call, PreparedCall.IsGenerated(call.IdempotencyKey!) ? work : null, connectTimeout, cancellationToken);
+    }
+
     // An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason.
     private async Task<JsonNode?> AnswerOpenQuestionAsync(RecursiveAnswer answer, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {
@@ -169,8 +212,20 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
         return await _limiter.RunAsync(answer, () => SendAsync(answer, connectTimeout, cancellationToken), cancellationToken).ConfigureAwait(false);
     }
 
+    private Task<JsonNode?> ContinueTaskAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var isInHandler = TaskContext.Current is not null;
+        var work = request switch
+        {
+            RecursiveAnswer answer when _askingTasks.Contains(answer.TaskId) => new Interruptible(TaskId: answer.TaskId, IsInHandler: isInHandler),
+            RecursiveResume resume when !_keyedSessions.Contains(resume.SessionId) => new Interruptible(ResumedId: resume.TaskId, IsInHandler: isInHandler),
+            _ => null,
+        };
+        return AwaitAsync(work, () => SendThenWaitAsync(request, connectTimeout, cancellationToken), cancellationToken);
+    }
+
     // The wait is a request of its own, which is safe to repeat even if the first one is not.
-    private async Task<JsonNode?> ContinueTaskAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    private async Task<JsonNode?> SendThenWaitAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {
         var taskId = (string)(await CallAsync(request, connectTimeout, cancellationToken).ConfigureAwait(false))!["taskId"]!;
         try

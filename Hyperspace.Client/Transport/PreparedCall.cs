@@ -13,6 +13,8 @@ internal sealed class PreparedCall : IRetriedRequest
     /// <summary>The maximum size of a request on every transport, in bytes.</summary>
     public const int MaxBytes = 4 * 1024 * 1024;
 
+    private const string GeneratedPrefix = "sdk-auto-";
+
     private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options)
     {
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -81,7 +83,10 @@ internal sealed class PreparedCall : IRetriedRequest
         ?? throw new ArgumentException($"{request.GetType().Name} has no [Method] attribute.", nameof(request));
 
     /// <summary>Creates the key of a tool call. Its prefix shows that the caller did not choose the key, so the peer refunds a lost result.</summary>
-    public static string NewCallKey() => $"sdk-auto-{Guid.CreateVersion7():N}";
+    public static string NewCallKey() => $"{GeneratedPrefix}{Guid.CreateVersion7():N}";
+
+    /// <summary>Returns whether a key comes from <see cref="NewCallKey"/>.</summary>
+    public static bool IsGenerated(string callKey) => callKey.StartsWith(GeneratedPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the result of a JSON-RPC response.</summary>
     /// <exception cref="HyperspaceException">The response is an error.</exception>

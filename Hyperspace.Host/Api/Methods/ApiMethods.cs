@@ -61,6 +61,7 @@ internal static class ApiMethods
             .AddMethods<ReputationMethods>()
             .AddMethods<MemoryMethods>()
             .AddMethods<TaskMethods>()
+            .AddMethods<AbortMethod>()
             .AddMethods<WorkerMethods>()
             .AddMethods<LedgerMethods>()
             .AddMethods<GossipMethods>();

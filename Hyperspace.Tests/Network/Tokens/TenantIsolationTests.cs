@@ -534,6 +534,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new MicropaymentsChannelClose(ids.Channel),
             new MicropaymentsChannelPay(ids.Channel, Trading.Price, SessionId: ids.Session),
             new PlaybookList(Playbooks: false, TaskTypes: new()),
+            new RecursiveAbort([Key], [ids.Task], [ids.Task], [new(ids.Session, Key)]),
             new RecursiveAnswer(ids.Task, ToJson(true), Wait: false),
             new RecursiveCancel(ids.Task),
             new RecursiveComplete(ids.Work, ToJson(Order)),

@@ -1,6 +1,8 @@
-import { LocalTransport } from '#node'
+import { LocalTransport, postBlocking } from '#node'
+import { AwaitedWork, type Interruptible, abortTimeoutMs } from './aborts.js'
 import { type CallOptions, type Method, type RecursiveAnswerParams, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
 import { BurstCounter } from './bursts.js'
+import { remember } from './conversations.js'
 import { HyperspaceError } from './errors.js'
 import { parseJson, stringifyJson, writeBigInt } from './json.js'
 import { Limiter } from './limiter.js'
@@ -22,6 +24,8 @@ const maxShortRequests = 32
 const maxLongRequests = 512
 const maxLongHttpsRequests = 96
 const maxUploads = 16
+const maxRememberedIds = 10_000
+const generatedPrefix = 'sdk-auto-'
 // A connection that lasted this long had reached the peer, so its loss begins a new outage.
 const minStableConnectionMs = 5000
 
@@ -35,7 +39,7 @@ const recordsValues = /^(agent\.step|selfImproving\.recordTrajectory)$/
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
 /** Returns a key for a tool call. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded. */
-export const newCallKey = (): string => `sdk-auto-${crypto.randomUUID()}`
+export const newCallKey = (): string => generatedPrefix + crypto.randomUUID()
 
 /** A JSON-RPC response or notification. */
 export interface Message {
@@ -57,6 +61,14 @@ export class Connection {
   #hasReachedPeer = false
   readonly #bursts = new BurstCounter()
   readonly #waits = new WaitMonitor((method, params, signal) => this.#send(new Call(method, params), params, { signal }))
+  readonly #awaited = new AwaitedWork({
+    send: (params, signal) => this.#send(new Call('recursive.abort', params), params, { signal }),
+    sendBlocking: params => this.#transport.describe?.(new Call('recursive.abort', params).body, request => postBlocking(request, abortTimeoutMs)) ?? false,
+  })
+  // A later process can continue the tasks of a session that has an idempotency key.
+  readonly #keyedSessions = new Map<unknown, true>()
+  // The tasks that returned a question to an interruptible request. The wait after the answer continues that request.
+  readonly #askingTasks = new Map<string, Interruptible>()
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
@@ -69,18 +81,44 @@ export class Connection {
     if (method === 'micropayments.fetch') params = await withEncodedBody(params)
     const uploaded = sendsFiles.test(method) && uploadAll(this, params, options)
     if (uploaded instanceof Promise) params = await uploaded
-    const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
-    if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) return this.#continueTask(method, params, options)
+    const { toolId, taskType, sessionId, handlerSessionId, wait, idempotencyKey } = params as Partial<RecursiveRunParams> & { toolId?: string }
+    if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) {
+      return this.#await(this.#findWork(method, params), options, () => this.#continueTask(method, params, options))
+    }
     if (method === 'recursive.answer') params = await this.#nameQuestion(params as RecursiveAnswerParams, options)
     this.#bursts.add(method, params)
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
     if (method === 'state.end') return this.#short.run(method, options.signal, send).then(warnOfRunningWork)
+    if (method === 'state.begin' && idempotencyKey != null) {
+      const session = (await this.#short.run(method, options.signal, send)) as Session
+      remember(this.#keyedSessions, session.id, true, maxRememberedIds)
+      return session
+    }
     // Each method, tool and task type has its own line, so none delays another. A subtask must not wait behind the task whose handler awaits it.
     if (!(wait ?? /^(recursive\.run|tool\.(invoke|drain)|lessons\.poll)$/.test(method))) return this.#short.run(method, options.signal, send)
-    if (!method.startsWith('recursive.')) return this.#long.run(`${method} ${toolId}`, options.signal, send)
-    const watched = { ...params, idempotencyKey: call.key }
-    return this.#long.run(`${method} ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#waits.watch(watched, send))
+    const work = this.#findWork(method, params, call.key)
+    if (!method.startsWith('recursive.')) return this.#long.run(`${method} ${toolId}`, options.signal, () => this.#await(work, options, send))
+    const watch = () => this.#waits.watch({ ...params, idempotencyKey: call.key }, send)
+    return this.#long.run(`${method} ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#await(work, options, watch))
+  }
+
+  /** Returns the work that ends if a waiting request is interrupted. */
+  #findWork(method: Method, params: object, key = ''): Interruptible | undefined {
+    const { taskId = '', sessionId, idempotencyKey, handlerSessionId } = params as Partial<RecursiveRunParams> & { taskId?: string }
+    const isInHandler = handlerSessionId != null
+    if (method === 'tool.invoke') return key.startsWith(generatedPrefix) ? { call: { sessionId: sessionId!, idempotencyKey: key }, isInHandler } : undefined
+    if (idempotencyKey != null || this.#keyedSessions.has(sessionId)) return undefined
+    if (method === 'recursive.run') return { taskKey: key, isInHandler }
+    if (method === 'recursive.resume') return { resumedId: taskId, isInHandler }
+    return method === 'recursive.answer' ? this.#askingTasks.get(taskId) : undefined
+  }
+
+  async #await(work: Interruptible | undefined, { signal }: CallOptions, request: () => Promise<unknown>): Promise<unknown> {
+    const result = await this.#awaited.run(work, signal, request)
+    const { status, taskId } = Object(result) as TaskResult
+    if (work && status === 'input-required') remember(this.#askingTasks, taskId, { taskId, isInHandler: work.isInHandler }, maxRememberedIds)
+    return result
   }
 
   /** An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason. */

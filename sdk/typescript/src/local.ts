@@ -4,8 +4,8 @@ import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { resolve as resolvePath } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { type Endpoint, LocalPeer } from './peer.js'
-import { PeerAgent } from './socket.js'
-import { NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, isStreamed, rpcRequestOf, urlOf } from './transport.js'
+import { PeerAgent, createProof, linkSocket } from './socket.js'
+import { type BlockingRequest, NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, isStreamed, rpcRequestOf, urlOf } from './transport.js'
 
 const healthCall = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'node.health' })
 
@@ -18,6 +18,7 @@ export class LocalTransport implements Transport {
   readonly #project: string
   // A stranger's text affects only the client that read it.
   #id: string | undefined
+  #lastEndpoint: Endpoint | undefined
 
   constructor(options: PeerOptions) {
     this.#project = options.folder ?? '.'
@@ -25,8 +26,18 @@ export class LocalTransport implements Transport {
   }
 
   async send(sent: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {
-    const response = await this.#send(await this.#peer.find(), sent, signal)
+    const response = await this.#send((this.#lastEndpoint = await this.#peer.find()), sent, signal)
     return { status: response.statusCode!, isUnauthorized: response.statusCode === 401, body: response }
+  }
+
+  describe(body: string, send: (request: BlockingRequest) => boolean): boolean {
+    const [endpoint, address] = [this.#lastEndpoint, this.#agent.lastAddress]
+    if (!endpoint) return false
+    using link = endpoint.data && !address ? linkSocket(endpoint.data) : undefined
+    const url = new URL(urlOf(endpoint.url, 'rpc'))
+    const proof = createProof(endpoint.token, link ? '' : `${address}:${url.port}`)
+    const headers = { ...this.#identify(endpoint), ...rpcRequestOf(body, 'application/json').headers }
+    return send({ url: url.href, headers, body, proof, ...(link && { socketPath: link.path }) })
   }
 
   forget(): void {
@@ -49,15 +60,17 @@ export class LocalTransport implements Transport {
     }
   }
 
-  #send(endpoint: Endpoint, { method, path, headers: given, body, size }: PeerRequest, signal: AbortSignal | undefined): Promise<IncomingMessage> {
-    const length = isStreamed(body) ? size : Buffer.byteLength(body ?? '')
-    const headers = {
-      authorization: `Bearer ${endpoint.token}`,
+  #identify({ token }: Endpoint): Record<string, string> {
+    return {
+      authorization: `Bearer ${token}`,
       'hyperspace-client': (this.#id ??= randomUUID()),
       'hyperspace-project': encodeURIComponent(resolvePath(this.#project)),
-      ...given,
-      ...(length === undefined ? {} : { 'content-length': length }),
     }
+  }
+
+  #send(endpoint: Endpoint, { method, path, headers: given, body, size }: PeerRequest, signal: AbortSignal | undefined): Promise<IncomingMessage> {
+    const length = isStreamed(body) ? size : Buffer.byteLength(body ?? '')
+    const headers = { ...this.#identify(endpoint), ...given, ...(length === undefined ? {} : { 'content-length': length }) }
     return new Promise((resolve, reject) => {
       const options = { method, agent: this.#agent, endpoint, headers, ...(signal ? { signal, proofSignal: signal } : {}) }
       const sending = request(new URL(urlOf(endpoint.url, path)), options, resolve)

@@ -6,6 +6,8 @@ import { dirname, join } from 'node:path'
 
 export { AsyncLocalStorage } from 'node:async_hooks'
 export { inspect } from 'node:util'
+export { postBlocking } from './blocking.js'
+export { watchInterrupts } from './interrupts.js'
 export { LocalTransport } from './local.js'
 export { folderOf } from './peer.js'
 export const hasAsyncContext: boolean = true

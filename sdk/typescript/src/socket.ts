@@ -20,9 +20,15 @@ type ProofOptions = ClientRequestArgs & { endpoint: Endpoint; proofSignal?: Abor
 
 /** An agent that uses a connection only after the listener has proved that it knows the token. Each request must pass its `endpoint`. */
 export class PeerAgent extends Agent {
+  /** The IP address of the last proven connection, or undefined for a socket in a data directory. */
+  lastAddress: string | undefined
+
   override createConnection(options: ClientRequestArgs, done?: (error: Error | null, socket: Duplex) => void): undefined {
     openProven(options as ProofOptions).then(
-      socket => done!(null, socket),
+      socket => {
+        this.lastAddress = socket.remoteAddress
+        done!(null, socket)
+      },
       (error: Error) => done!(Object.assign(error, { syscall: 'connect' }), undefined!),
     )
   }
@@ -30,20 +36,26 @@ export class PeerAgent extends Agent {
 
 async function openProven({ endpoint, host, port, proofSignal }: ProofOptions): Promise<Socket> {
   // A peer without a socket still serves its port. Node.js has no Unix domain sockets on Windows.
-  const local = endpoint.data && process.platform !== 'win32' ? await openUnix(resolve(endpoint.data)).catch(() => undefined) : undefined
+  const local = endpoint.data && process.platform !== 'win32' ? await openUnix(endpoint.data).catch(() => undefined) : undefined
   const socket = local ?? (await open({ host: host!, port: Number(port), noDelay: true }))
-  const hash = createHash('sha256').update(endpoint.token).digest()
-  const nonce = randomUUID()
-  const proof = createHmac('sha256', hash).update(`${local ? '' : `${socket.remoteAddress}:${socket.remotePort}`} ${nonce}`).digest('hex')
-  socket.write(`GET /proof?id=${hash.toString('hex', 0, 8)}&nonce=${nonce}${local ? '' : '&tcp'} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
+  const proof = createProof(endpoint.token, local ? '' : `${socket.remoteAddress}:${socket.remotePort}`)
+  socket.write(`GET ${proof.path} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
   const abort = () => socket.destroy()
   proofSignal?.addEventListener('abort', abort)
   const head = await readHead(socket)
   proofSignal?.removeEventListener('abort', abort)
-  if (head.includes(`Hyperspace-Proof: ${proof}`)) return socket
+  if (head.includes(`Hyperspace-Proof: ${proof.expected}`)) return socket
   socket.destroy()
   if (!head || head.startsWith('HTTP/1.1 503')) throw new Error('The peer is starting or stopping.')
   throw new ProofError(`The listener at ${endpoint.url} did not prove that it knows the token, so the token was not sent.`)
+}
+
+/** Returns the request for a listener's proof, and the right answer. The address is that of a port, or empty for a socket. */
+export function createProof(token: string, address: string): { path: string; expected: string } {
+  const hash = createHash('sha256').update(token).digest()
+  const nonce = randomUUID()
+  const expected = createHmac('sha256', hash).update(`${address} ${nonce}`).digest('hex')
+  return { path: `/proof?id=${hash.toString('hex', 0, 8)}&nonce=${nonce}${address && '&tcp'}`, expected }
 }
 
 async function open(options: NetConnectOpts): Promise<Socket> {
@@ -52,17 +64,18 @@ async function open(options: NetConnectOpts): Promise<Socket> {
   return socket
 }
 
-/** Connects to the socket in a data directory. A long path is shortened with a link in a private temporary directory. */
 async function openUnix(data: string): Promise<Socket> {
-  const path = join(data, 'api.sock')
-  if (Buffer.byteLength(path) <= maxSocketPathBytes) return open({ path })
+  using link = linkSocket(data)
+  return await open({ path: link.path })
+}
+
+/** Returns the path of the socket in a data directory. A long path is shortened with a link in a private temporary directory. */
+export function linkSocket(data: string): { path: string } & Disposable {
+  const path = resolve(data, 'api.sock')
+  if (Buffer.byteLength(path) <= maxSocketPathBytes) return { path, [Symbol.dispose]() {} }
   const temporary = mkdtempSync(join(tmpdir(), 'hs-'))
-  try {
-    symlinkSync(path, join(temporary, 'api.sock'))
-    return await open({ path: join(temporary, 'api.sock') })
-  } finally {
-    rmSync(temporary, { recursive: true })
-  }
+  symlinkSync(path, join(temporary, 'api.sock'))
+  return { path: join(temporary, 'api.sock'), [Symbol.dispose]: () => rmSync(temporary, { recursive: true }) }
 }
 
 /** Returns the head of an HTTP response, or the part that arrived before the connection ended. */

@@ -46,12 +46,24 @@ export interface PeerRequest {
   responseSize?: number
 }
 
+/** A JSON-RPC call with all that another thread needs to send it. */
+export interface BlockingRequest {
+  url: string
+  socketPath?: string
+  headers: Record<string, string>
+  body: string
+  /** The request that a local listener must answer before it receives the token. */
+  proof?: { path: string; expected: string }
+}
+
 /** Sends requests to a peer. */
 export interface Transport {
   /** The remedy for a peer that cannot be reached. */
   readonly remedy: string
   /** Sends a request. Throws `NoResponseError` if a retry may succeed. */
   send(request: PeerRequest, signal: AbortSignal | undefined): Promise<Reply>
+  /** Describes a call for the time of a callback, and returns the callback's result. Returns false if the peer was never reached. */
+  describe?(body: string, send: (request: BlockingRequest) => boolean): boolean
   /** Clears the peer's cached address before a retry. */
   forget?(): void
   close?(): Promise<void>
@@ -127,6 +139,10 @@ export class HttpsTransport implements Transport {
   constructor(url: string, token: string | undefined) {
     this.#url = url
     this.#token = token
+  }
+
+  describe(body: string, send: (request: BlockingRequest) => boolean): boolean {
+    return send({ url: urlOf(this.#url, 'rpc'), headers: { ...rpcRequestOf(body, 'application/json').headers, authorization: `Bearer ${this.#token}` }, body })
   }
 
   async send({ method, path, headers: given, body, size, responseSize = 0 }: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {

@@ -5,7 +5,7 @@ const intervalMs = 3000
 const maxRememberedReasons = 256
 
 /** The parameters of a `recursive.get` request, or of a `recursive.run` request with its idempotency key. */
-type Wait = Partial<RecursiveRunParams> & { taskId?: string }
+type Wait = Omit<Partial<RecursiveRunParams>, 'idempotencyKey'> & { idempotencyKey?: string | undefined; taskId?: string }
 
 /** Logs why the tasks for which a client waits are blocked. For each kind of work, it polls one task: the newest, which waits the longest. */
 export class WaitMonitor {

@@ -8,6 +8,10 @@ export const hasAsyncContext = false
 
 export const folderOf = (): undefined => undefined
 
+export const watchInterrupts = (): undefined => undefined
+
+export const postBlocking = (): boolean => false
+
 export function readStream(): never {
   throw new HyperspaceError('OPERATION_DENIED', 'A path requires Node.js. Use bytes or a stream.')
 }

@@ -33,6 +33,15 @@ internal sealed class HeldDeliveries : RelayFault
     }
 }
 
+internal sealed class HeldRequests : RelayFault
+{
+    public override async Task<bool> PassAsync(ReadOnlyMemory<byte> bytes, bool isUpload)
+    {
+        await Ended;
+        return true;
+    }
+}
+
 internal sealed class CutTransfers(int afterBytes) : RelayFault
 {
     private readonly long[] _carried = [0, 0];

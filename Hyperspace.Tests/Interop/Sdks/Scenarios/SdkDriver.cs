@@ -42,6 +42,15 @@ internal interface ISdkDriver : IDisposable
     /// <summary>Clears the log, and offers a tool and a worker whose input has a text and a nullable language.</summary>
     Task ServePagesAsync();
 
+    /// <summary>Offers a tool and a worker that return the "value" of their input.</summary>
+    Task ServeValuesAsync();
+
+    /// <summary>Offers a tool and a worker that return "preview" or "refund". The flag is "dry_run" in Python, and "dryRun" elsewhere.</summary>
+    Task ServeRefundsAsync();
+
+    /// <summary>Aborts the running calls in the language's usual way. They then fail.</summary>
+    Task AbortAsync();
+
     /// <summary>Returns the messages that the SDK has logged.</summary>
     Task<string[]> ReadLogAsync();
 
@@ -54,6 +63,7 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
     private readonly HyperspaceClient _client = new(options, new ServiceCollection().AddSingleton<ILogger<HyperspaceClient>>(log).BuildServiceProvider());
     private readonly List<OfferHandle> _offers = [];
     private TaskCompletionSource _gate = new();
+    private CancellationTokenSource _abort = new();
     private int _started;
 
     public CSharpDriver(string name, HyperspaceClientOptions options)
@@ -70,7 +80,7 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
         );
     }
 
-    public Task<T[]> CallAsync<T>(IEnumerable<IRequest<T>> requests) => Task.WhenAll(requests.Select(request => _client.CallAsync(request)));
+    public Task<T[]> CallAsync<T>(IEnumerable<IRequest<T>> requests) => Task.WhenAll(requests.Select(request => _client.CallAsync(request, _abort.Token)));
 
     public Task<int> CountStartedAsync() => Task.FromResult(_started);
 
@@ -84,6 +94,20 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
         _offers.Add(await _client.OfferAsync(name, "Reads a page.", (string text, string? language) => $"{text} in {language ?? "any language"}"));
         _offers.Add(await _client.ServeAsync(name, (Page page) => $"{page.Text} in {page.Language ?? "any language"}"));
     }
+
+    public async Task ServeValuesAsync()
+    {
+        _offers.Add(await _client.OfferAsync(name, "Returns a value.", (JsonNode? value) => value));
+        _offers.Add(await _client.ServeAsync(name, (JsonObject input) => input["value"]));
+    }
+
+    public async Task ServeRefundsAsync()
+    {
+        _offers.Add(await _client.OfferAsync(name, "Refunds an order.", (string order, bool dryRun = false) => dryRun ? "preview" : "refund"));
+        _offers.Add(await _client.ServeAsync(name, (Refund refund) => refund.DryRun ? "preview" : "refund"));
+    }
+
+    public Task AbortAsync() => Interlocked.Exchange(ref _abort, new()).CancelAsync();
 
     public Task<string[]> ReadLogAsync() => Task.FromResult(log.Entries.Select(entry => entry.Message).ToArray());
 
@@ -131,6 +155,8 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
 
         return new ScriptOutput(input.Value, version, task?.ConversationId);
     }
+
+    private sealed record Refund(string Order, bool DryRun = false);
 
     private sealed record Page(string Text, string? Language);
 }
@@ -187,6 +213,12 @@ internal sealed class ProcessDriver : ISdkDriver
     public Task CloseAsync() => SendAsync("close");
 
     public Task ServePagesAsync() => SendAsync("pages", new { Name });
+
+    public Task ServeValuesAsync() => SendAsync("values", new { Name });
+
+    public Task ServeRefundsAsync() => SendAsync("refunds", new { Name });
+
+    public Task AbortAsync() => SendAsync("abort");
 
     public async Task<string[]> ReadLogAsync() => (await SendAsync("log")).Deserialize<string[]>()!;
 

@@ -7,7 +7,7 @@ using Hyperspace.Client.Api;
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
 /// <summary>The behavior that all SDKs share. Each scenario runs on every SDK and transport at once, against one peer process.</summary>
-public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>, IAsyncLifetime
+public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>, IAsyncLifetime
 {
     private HyperspaceClient Owner => bed.Peer.Client;
 

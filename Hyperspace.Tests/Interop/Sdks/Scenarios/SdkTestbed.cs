@@ -21,6 +21,7 @@ public sealed class SdkTestbed : IAsyncLifetime
 
     private readonly List<Socket> _listeners = [];
     private readonly ConcurrentDictionary<Socket, bool> _connections = new();
+    private readonly ConcurrentBag<Process> _scripts = [];
     private volatile RelayFault? _fault;
 
     internal static string Program => Path.ChangeExtension(typeof(PeerProcess).Assembly.Location, OperatingSystem.IsWindows() ? ".exe" : null);
@@ -77,7 +78,10 @@ public sealed class SdkTestbed : IAsyncLifetime
             File.CreateSymbolicLink(Path.Combine(data, file), Path.Combine(Peer.DataDirectory, file));
         }
 
-        File.Copy(Repository.PathOf("Hyperspace.Tests/Interop/Sdks/Scenarios/driver.mjs"), Path.Combine(Package.Folder, "driver.mjs"));
+        foreach (var script in (string[])["driver.mjs", "interrupted.mjs"])
+        {
+            File.Copy(Repository.PathOf($"Hyperspace.Tests/Interop/Sdks/Scenarios/{script}"), Path.Combine(Package.Folder, script));
+        }
 
         // On a busy machine, a restart can outlast the default connect timeout.
         Drivers.AddRange(StartLocalDrivers(data, HangGuard.Never));
@@ -99,6 +103,12 @@ public sealed class SdkTestbed : IAsyncLifetime
     public async Task DisposeAsync()
     {
         Drivers.ForEach(driver => driver.Dispose());
+        foreach (var script in _scripts)
+        {
+            script.Kill();
+            script.Dispose();
+        }
+
         _listeners.ForEach(listener => listener.Dispose());
         ResetConnections();
         await (Peer?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -111,6 +121,28 @@ public sealed class SdkTestbed : IAsyncLifetime
             Start("typescript", connectTimeout, ("HYPERSPACE_DATA", data)),
             Start("python", connectTimeout, ("HYPERSPACE_DATA", data)),
         ];
+
+    /// <summary>Starts interrupted.mjs or its version in another language.</summary>
+    internal Process StartInterruptedScript(string script, string mode, string taskType)
+    {
+        // A test run in the background ignores SIGINT, and its children would inherit that.
+        const string RestoreSignal = "import os, signal, sys; signal.signal(signal.SIGINT, signal.SIG_DFL); os.execvp(sys.argv[1], sys.argv[1:])";
+        string[] command = script switch
+        {
+            "csharp" => ["dotnet", typeof(InterruptedScript).Assembly.Location],
+            "typescript" => ["node", Path.Combine(Package.Folder, "interrupted.mjs")],
+            _ => ["python3", "-B", Repository.PathOf("Hyperspace.Tests/Interop/Sdks/Scenarios/interrupted.py")],
+        };
+        var start = new ProcessStartInfo("python3", ["-c", RestoreSignal, .. command, mode, taskType, script]);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        (start.Environment["HYPERSPACE_DATA"], start.Environment["PYTHONPATH"]) = (Path.Combine(Package.Folder, "data"), Repository.PathOf("sdk/python"));
+        var process = Process.Start(start)!;
+        _scripts.Add(process);
+        return process;
+    }
+
+    /// <summary>Delays all traffic, until the result is disposed.</summary>
+    internal RelayFault HoldRequests() => _fault = new HeldRequests();
 
     internal void ResetConnections() => _connections.Keys.ToList().ForEach(connection => connection.Dispose());
 

@@ -1,11 +1,14 @@
 // Runs the commands of SdkScenarioTests with the TypeScript SDK. SdkDriver.cs describes them.
+import { setMaxListeners } from 'node:events'
 import { createInterface } from 'node:readline'
-import { Hyperspace, TaskError } from '@hyperspace/sdk'
+import { Hyperspace, TaskError, parseJson, stringifyJson } from '@hyperspace/sdk'
 
 const client = new Hyperspace({ connectTimeoutMs: 1000 * process.env.CONNECT_TIMEOUT || undefined })
 const offers = []
 const warnings = []
 console.warn = message => warnings.push(message)
+let aborter = new AbortController()
+setMaxListeners(0)
 let [started, gate, release] = [0]
 
 async function handle({ step, value, file }, name, version, task) {
@@ -40,7 +43,19 @@ const commands = {
     offers.push(await client.tool.offer(input => handle(input, name, version), { name, description: 'Follows a script.', atOnce }))
     offers.push(await client.recursive.serve(name, task => handle(task.data, name, version, task), { atOnce, audience }))
   },
-  call: ({ method, requests }) => Promise.all(requests.map(params => client.call(method, params))),
+  call: ({ method, requests }) => Promise.all(requests.map(params => client.call(method, params, { signal: aborter.signal }))),
+  abort() {
+    aborter.abort(new Error('aborted'))
+    aborter = new AbortController()
+  },
+  async values({ name }) {
+    offers.push(await client.tool.offer(({ value }) => value, { name, description: 'Returns a value.' }))
+    offers.push(await client.recursive.serve(name, task => task.data.value))
+  },
+  async refunds({ name }) {
+    const inputSchema = { type: 'object', properties: { order: { type: 'string' }, dryRun: { type: 'boolean' } } }
+    offers.push(await client.tool.offer(({ dryRun }) => (dryRun ? 'preview' : 'refund'), { name, description: 'Refunds an order.', inputSchema }))
+  },
   started: () => started,
   release: () => release?.(),
   close: () => Promise.all(offers.splice(0).map(offer => offer.close())),
@@ -64,9 +79,9 @@ const commands = {
 }
 
 createInterface({ input: process.stdin }).on('close', () => process.exit()).on('line', async line => {
-  const { id, command, ...args } = JSON.parse(line)
+  const { id, command, ...args } = parseJson(line)
   try {
-    console.log(JSON.stringify({ id, result: await commands[command](args) }))
+    console.log(stringifyJson({ id, result: await commands[command](args) }))
   } catch (error) {
     console.log(JSON.stringify({ id, code: error.code, error: error.message }))
   }

@@ -8,7 +8,7 @@ import sys
 from dataclasses import dataclass
 from typing import Optional
 
-from hap_sdk import File, HAPClient, TaskError
+from hap_sdk import File, HAPClient, TaskError, _json
 
 
 @dataclass
@@ -17,10 +17,17 @@ class Page:
     language: Optional[str]
 
 
+@dataclass
+class Refund:
+    order: str
+    dry_run: bool = False
+
+
 class Driver:
     def __init__(self):
         self.client = HAPClient(connect_timeout=float(os.environ["CONNECT_TIMEOUT"]) or None)
         self.offers, self.count, self.gate = [], 0, asyncio.Event()
+        self.calls = set()
         self.logged = logging.handlers.BufferingHandler(capacity=10_000)
         logging.getLogger("hap_sdk").addHandler(self.logged)
 
@@ -64,7 +71,32 @@ class Driver:
         self.offers.append(await self.client.recursive.serve(name, work, at_once=atOnce, audience=audience))
 
     async def call(self, method, requests):
-        return await asyncio.gather(*(self.client.call(method, params) for params in requests))
+        calls = asyncio.gather(*(self.client.call(method, params) for params in requests))
+        self.calls.add(calls)
+        try:
+            return await calls
+        except asyncio.CancelledError:
+            raise RuntimeError("aborted") from None
+        finally:
+            self.calls.remove(calls)
+
+    async def abort(self):
+        for calls in self.calls:
+            calls.cancel()
+
+    async def values(self, name):
+        self.offers.append(await self.client.tool.offer(lambda value: value, name=name, description="Returns a value."))
+        self.offers.append(await self.client.recursive.serve(name, lambda task: task.data["value"]))
+
+    async def refunds(self, name):
+        def refund(order: str, dry_run: bool = False):
+            return "preview" if dry_run else "refund"
+
+        def work(input: Refund):
+            return refund(input.order, input.dry_run)
+
+        self.offers.append(await self.client.tool.offer(refund, name=name, description="Refunds an order."))
+        self.offers.append(await self.client.recursive.serve(name, work))
 
     async def started(self):
         return self.count
@@ -98,7 +130,7 @@ class Driver:
 
     async def run(self, id, command, **args):
         try:
-            print(json.dumps({"id": id, "result": await getattr(self, command)(**args)}), flush=True)
+            print(_json.dumps({"id": id, "result": await getattr(self, command)(**args)}), flush=True)
         except Exception as error:
             print(json.dumps({"id": id, "code": getattr(error, "code", None), "error": repr(error)}), flush=True)
 
@@ -106,7 +138,7 @@ class Driver:
 async def main():
     driver, running = Driver(), []
     while line := await asyncio.to_thread(sys.stdin.readline):
-        running.append(asyncio.ensure_future(driver.run(**json.loads(line))))
+        running.append(asyncio.ensure_future(driver.run(**_json.loads(line))))
 
 
 asyncio.run(main())

@@ -9,7 +9,7 @@ import socket
 import ssl
 import weakref
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import ContextVar, copy_context
 from threading import Thread, current_thread
 from typing import Any, Awaitable, Callable, Coroutine, Generator, Iterable, Optional, Tuple, TypeVar
@@ -19,10 +19,13 @@ from .._http import Silence, Silent
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 Semaphore = asyncio.Semaphore
+# asyncio turns Ctrl-C into a cancellation of each task.
+watch_interrupts = nullcontext
 
 _READ_BYTES = 1 << 18
 _START_TIMEOUT = 2.0
 _DIAL_TIMEOUT = 15.0
+_MAX_CLEANUPS = 3
 _log = logging.getLogger("hap_sdk")
 
 S = TypeVar("S", bound="Startable")
@@ -30,6 +33,10 @@ T = TypeVar("T")
 
 # Set while a plain function runs in a thread: the client's event loop and that thread.
 _handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
+
+
+def listen_for_interrupts() -> None:
+    """Do nothing. Mirrors the sync client, whose threads need a copy of Ctrl-C."""
 
 
 def check_handler(function: Callable[..., Any]) -> None:
@@ -58,6 +65,13 @@ async def run_handler(function: Callable[..., Any], *args: Any) -> Any:
     Thread(target=copy_context().run, args=(run,), daemon=True).start()
     result = await asyncio.wrap_future(done)
     return await result if inspect.isawaitable(result) else result
+
+
+async def finish(cleanup: Callable[[], Awaitable[None]]) -> None:
+    """Run a repeatable cleanup after a cancellation. asyncio.run cancels every task again when its main task has ended."""
+    for _ in range(_MAX_CLEANUPS):
+        with suppress(CancelledError):
+            return await asyncio.shield(cleanup())
 
 
 def from_handler(call: Coroutine[Any, Any, None]) -> Awaitable[None]:

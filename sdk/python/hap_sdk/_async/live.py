@@ -14,6 +14,8 @@ from .io import CancelledError
 if TYPE_CHECKING:
     from .calls import Caller
 
+# The peer completes a cancellation that it has received.
+_INTERRUPT_TIMEOUT = 3.0
 _log = logging.getLogger("hap_sdk")
 
 
@@ -93,10 +95,10 @@ class LiveSession(api.Session, Live):
             _log.warning("Session %s continues and pays for its work, because it has an idempotency key. %s", self.id, advice)
             return
         try:
-            await self.cancel()
+            await self._caller.call("state.cancel", {"sessionId": self.id}, LiveSession, _INTERRUPT_TIMEOUT)
         except HAPError as failure:
             # The error must not replace the interruption.
-            _log.warning("Failed to cancel session %s: %s %s", self.id, failure, advice)
+            _log.warning("The peer did not confirm the cancellation of session %s: %s %s", self.id, failure, advice)
 
 
 class PayChannel(api.Channel, Live):

@@ -18,6 +18,7 @@ from .._http import Address, NoResponse
 from .._peer import PeerProcess
 from .._running_task import find_running_task
 from ..records import Record, read
+from .aborts import AwaitedTasks
 from .exchange import send_request
 from .io import BackgroundTask, CancelledError, Semaphore, sleep
 from .live import Live, LiveSession
@@ -35,6 +36,7 @@ _MAX_BACKOFF = 1.0
 # A restarted peer needs time to reach a seller and to resolve an interrupted payment.
 _RECOVERY_CODES = ("PEER_UNREACHABLE", "PAYMENT_PENDING", "RATE_LIMITED", "JOURNAL_FAILED")
 _CANCEL_TIMEOUT = 5.0
+_ABORT_TIMEOUT = 2.0
 # These stay below the peer's limits of concurrent requests.
 _MAX_SHORT_REQUESTS = 32
 _MAX_LONG_REQUESTS = 512
@@ -72,6 +74,7 @@ class Caller:
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
         self._bursts = BurstCounter()
         self._waits = WaitMonitor(self._send_once)
+        self._awaited = AwaitedTasks(lambda names: self._send("recursive.abort", names, _ABORT_TIMEOUT), lambda: self._line("aborts", 1))
         self.is_remote = False
         self.transfers = Transfers(self)
         self._budget, self._session_key = budget, rpc.new_id()
@@ -98,6 +101,8 @@ class Caller:
         result = self._bind(result, version, is_partial=bool(sent.get("from")))
         if method == "state.begin" and isinstance(result, LiveSession):
             result.mark_begun(has_key="idempotencyKey" in sent)
+        if method == "state.begin" and "idempotencyKey" in sent:
+            self._awaited.keyed_sessions.add(result["id"])
         if method == "state.end" and (result.get("runningTasks") or result.get("runningCalls")):
             _log.warning(
                 "Session %s has ended, but its work continues and is paid (tasks: %s, calls: %s). To stop it, run: hyperspace session cancel %s",
@@ -135,8 +140,9 @@ class Caller:
     def _send_in_turn(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """Each method, tool and task type has its own line, so none delays another."""
         waits = method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method])
+        is_in_handler = find_running_task() is not None
         if waits and method in ("recursive.answer", "recursive.resume"):
-            return self._continue_task(method, params, timeout)
+            return self._awaited.run(lambda: self._continue_task(method, params, timeout), self._awaited.name_task(method, params), is_in_handler)
         if method == "recursive.answer" and "round" not in params:
             params = self._name_question(params, timeout)
         if not waits and method not in ("tool.invoke", "tool.drain", "lessons.poll"):
@@ -145,13 +151,21 @@ class Caller:
         limit = _MAX_LONG_HTTPS_REQUESTS if self.is_remote else _MAX_LONG_REQUESTS
         if not waits:
             with self._line(f"{method} {params.get('toolId')}", limit):
+                if method == "tool.invoke":
+                    return self._awaited.run(lambda: self._send(method, params, timeout), None, is_in_handler)
                 return self._send(method, params, timeout)
-        # A subtask must not wait behind the task whose handler awaits it.
-        with self._line(f"{method} {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
-            if method == "recursive.run":
-                params = {"idempotencyKey": rpc.new_key(method), **params}
+        task = None
+        if method == "recursive.run" and "idempotencyKey" not in params:
+            params = {**params, "idempotencyKey": rpc.new_key(method)}
+            task = self._awaited.name_task(method, params)
+
+        def wait() -> Any:
             with self._waits.watch(params):
                 return self._send(method, params, timeout or _TASK_TIMEOUT)
+
+        # A subtask must not wait behind the task whose handler awaits it.
+        with self._line(f"{method} {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
+            return self._awaited.run(wait, task, is_in_handler)
 
     def _name_question(self, answer: Dict[str, Any], timeout: Optional[float]) -> Dict[str, Any]:
         """An answer that names its question is safe to repeat. If no single question matches, the peer rejects the answer with the reason."""

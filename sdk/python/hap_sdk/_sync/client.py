@@ -11,7 +11,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 from .._http import Address
 from .._peer import DataDirectory, PeerProcess, working_folder
 from .calls import Budget, Caller
-from .io import sleep
+from .io import listen_for_interrupts, sleep
 from .methods import Api
 
 _STOP_TIMEOUT = 30.0
@@ -64,6 +64,7 @@ class SyncHAPClient(Api):
         command = [command] if isinstance(command, str) else command
         self._program = None if autostart is False or (address and address.is_remote) else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
+        listen_for_interrupts()
         client = secrets.token_hex(16)
 
         def find() -> Address:

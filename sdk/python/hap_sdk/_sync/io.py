@@ -10,16 +10,24 @@ import time
 from threading import Thread
 from typing import Any, Callable, Iterable, Optional, TypeVar
 
+from .. import _interrupts
 from .._http import Silence
 
-sleep = time.sleep
 Semaphore = threading.Semaphore
+watch_interrupts = _interrupts.watch
+listen_for_interrupts = _interrupts.listen
 
 _READ_BYTES = 1 << 18
 _DIAL_TIMEOUT = 15.0
 
 S = TypeVar("S", bound="Startable")
 T = TypeVar("T")
+
+
+def sleep(seconds: float) -> None:
+    """Wait, as between two attempts of a request."""
+    time.sleep(seconds)
+    _interrupts.check(lambda: None)
 
 
 def check_handler(function: Callable[..., Any]) -> None:
@@ -33,6 +41,11 @@ def check_handler(function: Callable[..., Any]) -> None:
 def run_handler(function: Callable[..., Any], *args: Any) -> Any:
     """Run a user's function in the current thread."""
     return function(*args)
+
+
+def finish(cleanup: Callable[[], None]) -> None:
+    """Run a cleanup after Ctrl-C. Mirrors the async client for the generated code."""
+    cleanup()
 
 
 def from_handler(call: None) -> None:
@@ -137,16 +150,20 @@ class Connection:
         return data
 
     def close(self) -> None:
+        self._unblock()
+        self._socket.close()
+
+    def _unblock(self) -> None:
         try:
             # Unblock any thread that is reading from the socket.
             self._socket.shutdown(socket.SHUT_RDWR)
         except OSError:
             pass  # Already closed by the remote side.
-        self._socket.close()
 
     def _wait_for_peer(self, operation: Callable[[Any], T], argument: Any) -> T:
         silence = Silence(self.pending_bytes)
         while (remaining := self._deadline - time.monotonic()) > 0:
+            _interrupts.check(self._unblock)
             self._socket.settimeout(min(remaining, Silence.INTERVAL))
             try:
                 return operation(argument)
@@ -154,6 +171,8 @@ class Connection:
                 # The kernel's own timeout has an error number, and has ended the connection.
                 if error.errno is not None:
                     raise ConnectionError(error.strerror) from error
+            finally:
+                _interrupts.check(lambda: None)
             if isinstance(self._socket, ssl.SSLSocket):
                 silence.count_interval()
         raise TimeoutError
