@@ -92,7 +92,8 @@ public sealed class MemberNames(JsonSchema schema)
 
     private void Rename(JsonObject value, HashSet<string> declared, string path)
     {
-        var spellings = declared.ToLookup(Fold);
+        // Access to a file is checked before this, so no member may become a reference such as $file.
+        var spellings = declared.Where(name => !name.StartsWith('$')).ToLookup(Fold);
         foreach (var (given, member) in value.Where(member => !declared.Contains(member.Key) && spellings.Contains(Fold(member.Key))).ToList())
         {
             var names = spellings[Fold(given)].ToList();

@@ -118,6 +118,7 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
             Assert.Contains("Invalid input", (await client.RunTaskAsync(worker, input)).Error);
         }
 
+        Assert.Equal("INVALID_PARAMS", (await Assert.ThrowsAsync<HyperspaceException>(() => client.CallToolAsync("file", new { file = upper }))).Code);
         Assert.Equal(own.Hash, (await client.RunTaskAsync("letter", new { file = both })).GetOutput<string>());
         Assert.Equal(own.Hash, (await client.CallToolAsync("file", new { file = both })).Content);
         Assert.Equal(own.Hash, (await client.CallToolAsync("letter", new { file = both })).Content);
