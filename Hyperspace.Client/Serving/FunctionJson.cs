@@ -11,8 +11,9 @@ namespace Hyperspace.Client.Serving;
 internal static class FunctionJson
 {
     public static JsonSerializerOptions Options { get; } =
-        new(ApiJson.Options)
+        new(JsonSerializerDefaults.Web)
         {
+            Encoder = ApiJson.Options.Encoder,
             NumberHandling = JsonNumberHandling.Strict,
             RespectRequiredConstructorParameters = true,
             TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableMembersOptional } },

@@ -29,7 +29,7 @@ internal static class JsonBinding
         };
     }
 
-    /// <summary>Returns an object with the declared spelling of each name, regardless of case, underscores and hyphens. Other members keep their names.</summary>
+    /// <summary>Gives each member its declared spelling, regardless of case, underscores and hyphens. Other members keep their names.</summary>
     /// <exception cref="JsonException">A member matches several names, or a name has several values.</exception>
     private static JsonElement MatchNames(JsonElement value, Dictionary<string, JsonPropertyInfo>.KeyCollection declared, string path)
     {

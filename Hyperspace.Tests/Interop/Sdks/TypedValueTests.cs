@@ -34,6 +34,13 @@ public sealed class TypedValueTests
         Assert.Equal((1.1m, 0.1, 0.1f, Large), (numbers.Exact, numbers.Real, numbers.Short, ApiJson.From(numbers.Large).GetRawText()));
     }
 
+    [Fact]
+    public void Timestamp_keeps_its_offset_and_its_digits()
+    {
+        const string Time = "\"2026-03-01T12:00:00.1234567+02:00\"";
+        Assert.Equal(Time, ApiJson.From(Read<DateTimeOffset>(Time)).GetRawText());
+    }
+
     private static T Read<T>(string json) => new AnsweredQuestion("", null, JsonElement.Parse(json)).GetAnswer<T>();
 
     private sealed record Numbers(decimal? Exact, double? Real, float? Short, BigInteger? Large);
