@@ -8,7 +8,7 @@ public interface IHyperspaceApi
     /// <summary>Calls an API method and returns its result.</summary>
     /// <typeparam name="TResult">The result type of the method.</typeparam>
     /// <param name="request">The request, which identifies the method and holds its parameters.</param>
-    /// <param name="cancellationToken">Stops waiting. A tool call is also stopped and refunded, but a task continues: see <see cref="StateCancel"/>.</param>
+    /// <param name="cancellationToken">Stops waiting. It stops and refunds a tool call, and cancels an awaited task that has no idempotency key.</param>
     /// <exception cref="HyperspaceException">The peer rejected the call or is unreachable.</exception>
     Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default);
 }

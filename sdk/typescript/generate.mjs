@@ -112,7 +112,7 @@ const text = `// Generated from ../../openrpc.json by generate.mjs. Do not edit:
 
 /** Options for a single call. */
 export interface CallOptions {
-  /** Stops waiting. A tool call is also stopped and refunded. A task continues and is paid: use recursive.cancel or state.cancel. */
+  /** Stops waiting. It stops and refunds a tool call, and cancels an awaited task that has no idempotency key. */
   signal?: AbortSignal
   /** The time for which this call waits for an unreachable peer, in milliseconds. Default: the client's. */
   connectTimeoutMs?: number
