@@ -40,6 +40,12 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     private const int ShareDivisor = 5;
     private const int MinWeeklyControls = 70;
 
+    // Withholding lessons costs little and is easily undone, so it needs far less evidence than a verdict.
+    private const double DoubtDeviation = 1;
+    private const double DoubtShare = 0.5;
+    private const double SuspicionDeviation = 2;
+    private const double SuspicionShare = 0.9;
+
     private static readonly int[] RecentDays = [3, 7, 14, 28];
 
     /// <summary>The result without any counts.</summary>
@@ -59,6 +65,9 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
 
     // The result of the other kind of rater, if that has enough ratings.
     private HoldoutResult? Other { get; init; }
+
+    // The standard errors by which the lessons look worse, while they are not suspended.
+    private double Deficit => Verdict == HoldoutVerdict.Unknown && Test is not null ? -Test.Difference / Math.Sqrt(Test.Variance) : 0;
 
     // The shares of conversations without a crash, if they decided the verdict.
     private SequentialTest? Finished { get; init; }
@@ -100,9 +109,15 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
             ? new(HoldoutVerdict.Harm, Test: null, Counts) { Finished = test }
             : MarkCrashes(finished.Count > 0);
 
-    /// <summary>Returns the share of conversations to hold out, given the configured one.</summary>
+    /// <summary>Returns the share of conversations to hold out: more than the configured one while the lessons look worse, and less after a gain.</summary>
     public double GetShare(double configured, DateTimeOffset now)
     {
+        var deficit = Math.Max(Deficit, Other?.Deficit ?? 0);
+        if (configured > 0 && deficit >= DoubtDeviation)
+        {
+            return deficit >= SuspicionDeviation ? SuspicionShare : DoubtShare;
+        }
+
         var shrunk = Math.Round(configured / ShareDivisor, 6);
         var weekAgo = GetDay(now) - 7;
         return Verdict == HoldoutVerdict.Gain && KeepsControls(this) && KeepsControls(Other ?? this) ? shrunk : configured;
@@ -235,6 +250,7 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
         {
             HoldoutVerdict.Gain => "a gain",
             HoldoutVerdict.Harm => "harm, so the lessons are suspended",
+            _ when Deficit >= DoubtDeviation => "no difference is known yet, but the lessons look worse, so more conversations are held out",
             _ => "no difference is known yet",
         };
         var basis = $"{With.Trials} and {Without.Trials} conversations{(Counts is [{ IsReviewer: false }, ..] ? ", rated by end users" : "")}";

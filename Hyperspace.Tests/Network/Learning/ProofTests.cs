@@ -120,6 +120,23 @@ public sealed class ProofTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Lessons_that_look_worse_reach_few_conversations_before_any_verdict()
+    {
+        foreach (var i in Enumerable.Range(0, 200))
+        {
+            var run = new EndedRun([], "general", Guid.NewGuid().ToString(), new([], HeldOut: i % 2 == 0, Share: 0.5));
+            await _ada.CallAsync(new AgentStep(TaskType, Task: $"Ticket {i}", Run: run));
+            await _ada.CallAsync(new LearningFeedback(run.Id!, i / 2 < (run.Exposure!.HeldOut ? 87 : 72), By: "reviewer"));
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        var runs = await RunAsync(100, i => new(Task: $"Question {i}"));
+
+        Assert.InRange(runs.Count(run => run.Exposure!.HeldOut), 75, 100);
+        Assert.True(await GetStatusAsync(_ada) is { Verdict: "unknown", Share: 0.9 } status && status.Summary.Contains("look worse"));
+    }
+
+    [Fact]
     public async Task Call_that_chooses_its_lessons_is_not_compared()
     {
         var with = await RunAsync(RunLogLimits.TrialConversations + 5, i => new(Task: $"Test {i}", Lessons: true));

@@ -18,7 +18,9 @@ public class HoldoutTests
             from seed in Enumerable.Range(0, playbooks)
             let rate = 0.2 + (0.75 * seed / playbooks)
             let crashRate = seed % 4 * 0.1
-            select Simulate(seed, _ => rate, rate, members: seed % 10 == 9 ? 4 : 1, share: seed % 7 == 6 ? 0.5 : 0.1, hasUsers: true, crashRate).Take(365);
+            select Simulate(seed, _ => rate, rate, members: seed % 10 == 9 ? 4 : 1, share: seed % 7 == 6 ? 0.5 : 0.1, hasUsers: true, crashRate)
+                .Take(365)
+                .Select(day => day.Verdict);
 
         Assert.InRange(years.Count(year => year.Any(verdict => verdict != HoldoutVerdict.Unknown)), 0, playbooks / 20);
     }
@@ -26,7 +28,9 @@ public class HoldoutTests
     [Fact]
     public void Harm_after_eight_good_weeks_is_found_within_two_weeks()
     {
-        var playbooks = Enumerable.Range(0, 100).Select(seed => Simulate(seed, day => day < 56 ? 0.9 : 0.2, without: 0.5).Take(70).ToList());
+        var playbooks = Enumerable
+            .Range(0, 100)
+            .Select(seed => Simulate(seed, day => day < 56 ? 0.9 : 0.2, without: 0.5).Take(70).Select(day => day.Verdict).ToList());
 
         Assert.InRange(playbooks.Count(days => days[55] == HoldoutVerdict.Gain && days.Contains(HoldoutVerdict.Harm)), 95, 100);
     }
@@ -41,6 +45,34 @@ public class HoldoutTests
     [InlineData(1000, 7, 0.1)]
     public void Share_shrinks_only_while_enough_controls_remain(uint controls, int idleDays, double expected) =>
         Assert.Equal(expected, EvaluateOne(Counts(9 * controls, 9 * controls, controls, 0)).GetShare(0.1, ToTime(Day + idleDays)));
+
+    [Theory]
+    [InlineData(800, 0.1, 0.1)]
+    [InlineData(750, 0.1, 0.1)]
+    [InlineData(720, 0.1, 0.5)]
+    [InlineData(670, 0.1, 0.9)]
+    [InlineData(670, 0, 0)]
+    public void Share_grows_with_the_evidence_of_harm(uint acceptedWith, double configured, double expected) =>
+        Assert.Equal(expected, EvaluateOne(Counts(900, acceptedWith, 100, 85)).GetShare(configured, ToTime(Day)));
+
+    [Fact]
+    public void Share_stays_without_ratings() => Assert.Equal(0.1, HoldoutResult.Empty.WithCrashes(Counts(900, 800, 100, 97)).GetShare(0.1, ToTime(Day)));
+
+    [Theory]
+    [InlineData(0.795, 0.87, 0.835)]
+    [InlineData(0.345, 0.425, 0.38)]
+    [InlineData(0.8, 0.77, 0.793)]
+    [InlineData(0.685, 0.44, 0.655)]
+    public void Two_thousand_conversations_mostly_get_the_better_treatment(double with, double without, double minRate)
+    {
+        var shares = Enumerable.Range(0, 200).SelectMany(seed => SimulateShares(seed, with, without).Take(40));
+
+        Assert.InRange(shares.Average(share => (share * without) + ((1 - share) * with)), minRate, 1);
+    }
+
+    [Fact]
+    public void Mild_harm_withholds_the_lessons_from_most_conversations_after_900() =>
+        Assert.InRange(Enumerable.Range(0, 200).Average(seed => SimulateShares(seed, with: 0.795, without: 0.87).ElementAt(18)), 0.6, 1);
 
     [Theory]
     [InlineData(900, 0, 100, 0, "mostly failures")]
@@ -59,7 +91,7 @@ public class HoldoutTests
     [InlineData(0.88, 0.54, HoldoutVerdict.Gain)]
     [InlineData(0.5, 0.8, HoldoutVerdict.Harm)]
     public void Large_effect_is_found(double with, double without, HoldoutVerdict expected) =>
-        Assert.All(Enumerable.Range(0, 20), seed => Assert.Equal(expected, Simulate(seed, _ => with, without, members: 4).ElementAt(40)));
+        Assert.All(Enumerable.Range(0, 20), seed => Assert.Equal(expected, Simulate(seed, _ => with, without, members: 4).ElementAt(40).Verdict));
 
     [Theory]
     [InlineData(900, 50, 0, 100_000, HoldoutVerdict.Gain)]
@@ -130,8 +162,19 @@ public class HoldoutTests
         ];
     }
 
-    // Returns each day's verdict, with 50 ratings a day from each kind of rater.
-    private static IEnumerable<HoldoutVerdict> Simulate(
+    // Returns each day's share of conversations without lessons. A suspension lasts, and withholds them from all.
+    private static IEnumerable<double> SimulateShares(int seed, double with, double without)
+    {
+        var isSuspended = false;
+        foreach (var (verdict, share) in Simulate(seed, _ => with, without))
+        {
+            yield return isSuspended ? 1 : share;
+            isSuspended |= verdict == HoldoutVerdict.Harm;
+        }
+    }
+
+    // Returns each day's verdict and share, with 50 ratings a day from each kind of rater.
+    private static IEnumerable<(HoldoutVerdict Verdict, double Share)> Simulate(
         int seed,
         Func<int, double> with,
         double without,
@@ -176,7 +219,7 @@ public class HoldoutTests
                     Accepted = same.Key.HasCrashed ? 0 : (uint)same.Value,
                 });
             result = Evaluate(counts).WithCrashes([.. finished]);
-            yield return result.Verdict;
+            yield return (result.Verdict, current);
         }
     }
 }
