@@ -16,7 +16,7 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
     private readonly RunTracker _runs;
 
     /// <summary>Creates the middleware. It does not look for the peer until the first model call.</summary>
-    /// <exception cref="ArgumentException">A limit or price is out of range, or the options have both a session and limits.</exception>
+    /// <exception cref="ArgumentException">A limit or price is out of range, a budget has no price, or the options have both a session and limits.</exception>
     public HyperspaceMiddleware(MiddlewareOptions? options = null)
     {
         _options = options switch
@@ -27,6 +27,10 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
             ),
             { SessionId: not null } and not { Budget: null, MaxTokens: null } => throw new ArgumentException(
                 "A session has its own limits. Set SessionId, or Budget and MaxTokens.",
+                nameof(options)
+            ),
+            { Budget: not null, Price: null } => throw new ArgumentException(
+                "A budget needs the model's price. Set Price, which is (0, 0) for a free model.",
                 nameof(options)
             ),
             _ => options ?? new(),

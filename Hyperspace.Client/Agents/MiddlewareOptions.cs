@@ -9,7 +9,7 @@ public sealed record MiddlewareOptions
     /// <summary>The kind of task that the agent does, such as "support". Without it, there is no feedback, and only lessons about tools apply.</summary>
     public string TaskType { get; init; } = "general";
 
-    /// <summary>The maximum cost of model calls and paid tools, in USDC.</summary>
+    /// <summary>The maximum cost of model calls and paid tools, in USDC. It requires <see cref="Price"/>.</summary>
     public decimal? Budget { get; init; }
 
     /// <summary>The maximum number of input and output tokens.</summary>

@@ -20,13 +20,32 @@ public sealed class AgentStepTests : VirtualTimeTest
         await peer.CallAsync(Report("a", 0.6m));
         await peer.RestartAsync();
         Assert.True((await peer.CallAsync(Report("a", 0.6m))).Allowed);
-        Assert.Contains("no price", Assert.Single((await peer.CallAsync(Report("b", null))).Warnings));
+        Assert.True(await peer.CallAsync(Report("b", null)) is { Allowed: false, Warnings: [var reason] } && reason.Contains("no price"));
         var spent = await peer.CallAsync(Report("b", 0.5m));
 
         Assert.False(spent.Allowed);
         Assert.Equal(0.4m, spent.MaxCost);
         Assert.Equal(new Budget(1, 1.1m, 0, 0, "USDC", 10_000_000_000), (await peer.CallAsync(new StateGet(session.Id))).Budget);
         Assert.Equal(0, (await peer.CallAsync(new LedgerToday())).Spent);
+    }
+
+    [Fact]
+    public async Task Budget_needs_a_cost_unless_it_is_that_of_a_session_with_a_token_limit()
+    {
+        var peer = await Network.StartAsync("peer");
+        var session = await peer.CallAsync(new StateBegin(1, MaxTokens: 1000));
+        AgentUsage[] usages =
+        [
+            new("a", 0, Budget: 1),
+            new("b", 0, Budget: 1, MaxTokens: 1000),
+            new("c", 0, Cost: 0, Budget: 1),
+            new("d", 0, MaxTokens: 1000),
+            new("e", 0, SessionId: session.Id),
+        ];
+
+        var verdicts = await Task.WhenAll(usages.Select(usage => peer.CallAsync(new AgentStep(Usage: usage))));
+
+        Assert.Equal([false, false, true, true, true], verdicts.Select(verdict => verdict.Allowed));
     }
 
     [Fact]

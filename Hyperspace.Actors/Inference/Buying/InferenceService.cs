@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Event;
@@ -31,7 +30,6 @@ internal sealed class InferenceService(
 ) : IInference
 {
     private readonly ModelRouter _router = new(trust.GetReputation);
-    private readonly ConcurrentDictionary<string, bool> _unpricedModels = new();
     private readonly InvocationServices _calls = charges.Calls;
 
     public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
@@ -154,11 +152,6 @@ internal sealed class InferenceService(
             && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)
         )
         {
-            if (seller.Relation == SellerRelation.Own)
-            {
-                WarnIfUnpriced(seller.Offer with { Price = seller.BudgetPrice }, options);
-            }
-
             var call = new ModelCall(charges, options, seller, job);
             var publicRecord = seller.Offer.Audience.IsPublic ? seller.Record : null;
             _router.AddLoad(seller, 1);
@@ -285,17 +278,6 @@ internal sealed class InferenceService(
 
         async Task<Reply<IReadOnlyList<QueueCandidate>>> SearchAsync() =>
             ModelRouter.ToCandidates((await RankAsync(terms, CancellationToken.None).ConfigureAwait(false)).Sellers, request.Job);
-    }
-
-    // An own model can be a paid provider's, whose cost the peer cannot know.
-    public void WarnIfUnpriced(ModelOffer offer, InferenceOptions options)
-    {
-        var hasBudget = options.SessionId is not null || options.TokenId is not null;
-        if (hasBudget && offer.Price.IsZero && _unpricedModels.TryAdd(offer.Name, true))
-        {
-            const string Message = "Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.";
-            charges.System.Log.Warning(Message, offer.Name);
-        }
     }
 
     /// <summary>Returns the sellers that were not tried yet, or else those whose only failure may be temporary, best first.</summary>

@@ -96,7 +96,6 @@ public sealed class ModelProviders
     {
         var reservation = ModelCall.CreateReservation(_charges.Calls, options, $"{Seller}/{model.Offer.LedgerName}", inputHash);
         var charge = new ProviderCharge(_charges, options, model, estimate, reservation);
-        _inference.WarnIfUnpriced(model.Offer, options);
 
         // Money comes first, so that a tenant at its limit occupies no slot.
         var refusal = await charge.OpenAsync(cancellationToken).ConfigureAwait(false)

@@ -127,9 +127,9 @@ public sealed class ProviderCharge : IAsyncDisposable
     /// <summary>Waits until the limits cover the request. Returns a refusal if they never will, or if the wait is canceled.</summary>
     internal async Task<Refusal?> OpenAsync(CancellationToken cancellationToken)
     {
-        if (Price.IsZero && _model.Backend.ApiKey is not null && _options.TokenId is not null)
+        if (Price.IsZero && _model.Backend.ApiKey is not null && await FindMoneyLimitAsync().ConfigureAwait(false) is { } limit)
         {
-            var cause = $"Model '{_model.Offer.Name}' has an API key but no price, so the token's limit cannot apply. Nothing was sent.";
+            var cause = $"Model '{_model.Offer.Name}' has an API key but no price, so {limit} cannot apply. Nothing was sent.";
             return new(ErrorCodes.OperationDenied, $"{cause} The operator can repeat 'hyperspace models sell' with --price-in and --price-out.");
         }
 
@@ -160,6 +160,18 @@ public sealed class ProviderCharge : IAsyncDisposable
         {
             _holding = GrowHoldAsync(token, _startedAt.Value);
         }
+    }
+
+    // Every session has a budget, which may be meant only for tools if the session also limits tokens.
+    private async Task<string?> FindMoneyLimitAsync()
+    {
+        if (_options.TokenId is not null)
+        {
+            return "the token's limit";
+        }
+
+        var session = await _reservation.GetSessionAsync().ConfigureAwait(false);
+        return session.Value is { Budget.MaxTokens: null } ? "the budget of a session without maxTokens" : null;
     }
 
     private async Task<Refusal?> ReserveTokenAsync(CancellationToken cancellationToken)

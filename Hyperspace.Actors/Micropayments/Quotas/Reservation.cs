@@ -81,6 +81,9 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Returns whether the session would allow the operation, and its remaining budget.</summary>
     public Task<Reply<GuardVerdict>> CheckAsync(Amount cost) => AskAsync<GuardVerdict>(id => new SessionCommands.Check(id, operation, cost));
 
+    /// <summary>Returns the session without its steps.</summary>
+    public Task<Reply<SessionView>> GetSessionAsync() => AskAsync<SessionView>(id => new SessionCommands.Get(id, SessionCommands.NoSteps) { Scope = Scope });
+
     /// <summary>Reserves an amount that a channel will pay, or nothing by default. Returns the refusal of the session or another limit, or null.</summary>
     public async Task<Refusal?> OpenAsync(Amount? amount = null, string? channel = null)
     {

@@ -17,7 +17,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
 internal sealed class AgentStepMethod(AgentBackend backend)
 {
-    private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
+    private const string Unpriced = "A budget cannot limit a model that has no price. Set the middleware's 'price', which is 0 for a free model.";
     private const int MaxCachedLength = 250_000;
 
     private readonly ConcurrentDictionary<string, string> _signatures = [];
@@ -87,6 +87,8 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         }
     }
 
+    private static Dto.AgentGuidance Deny(string reason) => new(Instructions: "", Allowed: false, Warnings: [reason], MaxCost: 0, MaxTokens: 0);
+
     private static Dto.AgentGuidance Warn(Dto.AgentGuidance guidance, string? warning) =>
         warning is null ? guidance : guidance with { Warnings = [.. guidance.Warnings, warning] };
 
@@ -127,7 +129,7 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         catch (JsonRpcException e) when (e.StableCode is ErrorCodes.SessionNotFound or ErrorCodes.SessionEnded)
         {
             // A mistyped or ended session must not mean an unlimited budget.
-            return new Dto.AgentGuidance(Instructions: "", Allowed: false, Warnings: [e.Message], MaxCost: 0, MaxTokens: 0);
+            return Deny(e.Message);
         }
         catch (JsonRpcException e)
         {
@@ -148,11 +150,17 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         var allowance = await ReportAsync(report, usage, cancellationToken);
         decimal? maxCost = hasBudget ? allowance.MaxCost.ToDecimal() : null;
         var isSpent = cost >= maxCost || report.Tokens >= allowance.MaxTokens;
-        var isUnlimited = hasBudget && cost is null && allowance.MaxTokens is null;
+
+        // Every session has a budget, which may be meant only for tools if the session also limits tokens.
+        if (hasBudget && cost is null && (usage.Budget is not null || allowance.MaxTokens is null))
+        {
+            return Deny(Unpriced);
+        }
+
         return new Dto.AgentGuidance(
             Instructions: "",
             Allowed: !isSpent,
-            Warnings: isUnlimited ? [UnpricedWarning] : [],
+            Warnings: [],
             MaxCost: maxCost,
             MaxTokens: allowance.MaxTokens,
             SessionId: session.Value

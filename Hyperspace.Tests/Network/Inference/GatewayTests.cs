@@ -251,6 +251,19 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Sessions_budget_refuses_a_provider_without_a_price_unless_it_limits_tokens()
+    {
+        await StartAsync();
+        await SellAsync(_peer, Audience.Private, price: 0);
+        _key = _peer.Api.Address.Token;
+
+        _headers["Hyperspace-Session"] = (await _peer.CallAsync(new StateBegin(1))).Id;
+        Assert.Equal("operation_denied", GetError(await AskAsync("Hello")));
+        _headers["Hyperspace-Session"] = (await _peer.CallAsync(new StateBegin(1, MaxTokens: 100_000))).Id;
+        Assert.NotNull((await AskAsync("Hello"))["output"]);
+    }
+
+    [Fact]
     public async Task Members_model_counts_once_in_a_session_that_no_other_tenant_can_use_and_learns_no_user()
     {
         _peer = await Network.StartAsync("peer");

@@ -44,6 +44,8 @@ class Meter:
     def __init__(self, budget: Optional[Amount], max_tokens: Optional[int], price: Optional[Mapping[str, Amount]], session_id: Optional[str]) -> None:
         if session_id and (budget is not None or max_tokens is not None):
             raise TypeError("A session has its own limits. Pass session_id, or budget and max_tokens.")
+        if budget is not None and price is None:
+            raise TypeError('A budget needs the model\'s price. Pass price={"input": 3, "output": 15}, with 0 for a free model.')
         if price is not None and set(price) != {"input", "output"}:
             raise ValueError('price must have the form {"input": 3, "output": 15}, in USDC per million tokens.')
         if max_tokens is not None and max_tokens < 1:

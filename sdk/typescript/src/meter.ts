@@ -3,7 +3,7 @@ import { HyperspaceError } from './errors.js'
 
 /** The limits of all runs of one middleware together. By default, there are none. */
 export interface BudgetOptions {
-  /** The maximum cost of the agent's own model, the models passed to `wrap`, and paid tools, in USDC. Other models are not counted. */
+  /** The maximum cost of the agent's own model, the models passed to `wrap`, and paid tools, in USDC. It requires `price`. Other models are not counted. */
   budget?: number
   /** The maximum number of input and output tokens. */
   maxTokens?: number
@@ -62,6 +62,7 @@ export class Meter {
     if (!amounts.every(amount => Number.isFinite(amount) && amount >= 0)) throw new RangeError('budget, price.input and price.output must be 0 or more.')
     if (maxTokens !== undefined && !(Number.isInteger(maxTokens) && maxTokens > 0)) throw new RangeError('maxTokens must be a positive integer.')
     if (sessionId && (budget ?? maxTokens) !== undefined) throw new TypeError('A session has its own limits. Pass sessionId, or budget and maxTokens.')
+    if (budget !== undefined && !price) throw new TypeError("A budget needs the model's price. Pass price: { input, output }, with 0 for a free model.")
     this.#options = options
     this.#maxCost = budget ?? Infinity
     this.#maxTokens = maxTokens ?? Infinity
