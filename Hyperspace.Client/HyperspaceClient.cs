@@ -154,6 +154,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     /// <param name="price">The price per call in USDC, or null for a free tool.</param>
     /// <param name="audience">The peers that can call the tool: "public", "private" or a circle's name (default: your circle, or private).</param>
     /// <param name="atOnce">The maximum number of concurrent calls, from 1 to 100. Further calls wait.</param>
+    /// <param name="shareLessons">Whether work for any caller receives your circle's lessons (default: only those that the caller may read).</param>
     /// <param name="cancellationToken">Cancels the registration.</param>
     /// <exception cref="HyperspaceException">The peer rejected the tool or is unreachable.</exception>
     public Task<OfferHandle> OfferAsync(
@@ -163,10 +164,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         decimal? price = null,
         string? audience = null,
         int atOnce = 100,
+        bool shareLessons = false,
         CancellationToken cancellationToken = default
     ) =>
         StartOfferAsync(
-            FunctionHandler.ForTool(function, new(name, description, default, price, AtOnce: atOnce, Audience: audience), Services),
+            FunctionHandler.ForTool(function, new(name, description, default, price, AtOnce: atOnce, Audience: audience, ShareLessons: shareLessons), Services),
             cancellationToken
         );
 
@@ -180,6 +182,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     /// <param name="audience">The peers that can send tasks: "public", "private" or a circle's name (default: your circle, or private).</param>
     /// <param name="atOnce">The maximum number of concurrent tasks, from 1 to 100. Further tasks wait, unpaid.</param>
     /// <param name="description">A description of the work, written for agents.</param>
+    /// <param name="shareLessons">Whether work for any caller receives your circle's lessons (default: only those that the caller may read).</param>
     /// <param name="cancellationToken">Cancels the registration.</param>
     /// <exception cref="HyperspaceException">The peer rejected the worker or is unreachable.</exception>
     public Task<OfferHandle> ServeAsync(
@@ -189,8 +192,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         string? audience = null,
         int atOnce = 1,
         string description = "",
+        bool shareLessons = false,
         CancellationToken cancellationToken = default
-    ) => StartOfferAsync(FunctionHandler.ForTasks(handler, new(taskType, description, price, AtOnce: atOnce, Audience: audience), Services), cancellationToken);
+    ) =>
+        StartOfferAsync(
+            FunctionHandler.ForTasks(handler, new(taskType, description, price, AtOnce: atOnce, Audience: audience, ShareLessons: shareLessons), Services),
+            cancellationToken
+        );
 
     /// <summary>Lets the offers' running work finish, ends the default session, if a call began it, and disposes the client.</summary>
     public async ValueTask DisposeAsync()
@@ -240,7 +248,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             },
             _ => request,
         };
-        var result = await Connection.CallAsync(NameHandler(sent), connectTimeout, cancellationToken).ConfigureAwait(false);
+        var result = await Connection.CallAsync(ServedCaller.AddTo(NameHandler(sent)), connectTimeout, cancellationToken).ConfigureAwait(false);
         try
         {
             var value = result.Deserialize(request.ResultType, ApiJson.Options)!;

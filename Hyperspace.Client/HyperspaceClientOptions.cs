@@ -13,6 +13,9 @@ public sealed record HyperspaceClientOptions
     /// <summary>The HTTP header that carries a random ID of one client, so that a stranger's text affects only the client that read it.</summary>
     public const string ClientHeader = "Hyperspace-Client";
 
+    /// <summary>The environment variable in which <c>hyperspace task serve</c> names the caller for which its program works.</summary>
+    public const string OnBehalfOfVariable = "HYPERSPACE_ON_BEHALF_OF";
+
     /// <summary>The peer's data directory. Defaults to the HYPERSPACE_DATA environment variable, or to .hyperspace in the home directory.</summary>
     public string? DataDirectory { get; set; }
 

@@ -34,13 +34,15 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     private readonly SortedSet<string> _private = new(StringComparer.Ordinal);
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PublicExchange _exchange;
+    private readonly PublicTaskTypes _public;
 
-    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, PublicExchange exchange, ShareMode share)
+    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, PublicExchange exchange, LearningAccess access)
         : base("learning-followed", Journals.Default)
     {
         _registry = registry;
         _exchange = exchange;
-        Recover<TaskTypeRemembered>(e => (e.IsPrivate ? _private : _followed).Add(e.TaskType));
+        _public = access.TaskTypes;
+        Recover<TaskTypeRemembered>(Apply);
         Recover<RecoveryCompleted>(_ => _followed.ToList().ForEach(taskType => exchange.Follow(TaskTypeRecords.Kind, taskType)));
         Command<TrajectoryCommands.Follow>(follow => Add(follow.TaskType, Sender, () =>
             {
@@ -49,7 +51,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
             }));
         Command<TrajectoryCommands.GetContext>(get =>
         {
-            if (get.IsTaskTypePublic || share == ShareMode.Public)
+            if (get.IsTaskTypePublic || access.Share == ShareMode.Public)
             {
                 Add(get.TaskType, Sender, () => CatchUp(get));
             }
@@ -84,13 +86,22 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     private static Refusal TooMany =>
         new(ErrorCodes.TooLarge, $"This peer already follows the maximum of {MaxTaskTypes} task types. Use one of the existing task types.");
 
+    private void Apply(TaskTypeRemembered remembered)
+    {
+        (remembered.IsPrivate ? _private : _followed).Add(remembered.TaskType);
+        if (!remembered.IsPrivate)
+        {
+            _public.Add(remembered.TaskType);
+        }
+    }
+
     private void Add(string taskType, IActorRef replyTo, Action then)
     {
         if (_followed.Count < MaxTaskTypes && !_followed.Contains(taskType))
         {
             PersistFor(replyTo, new TaskTypeRemembered { TaskType = taskType }, e =>
             {
-                _followed.Add(e.TaskType);
+                Apply(e);
                 then();
             });
             return;
@@ -128,7 +139,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     {
         if (_private.Count < MaxTaskTypes && !_private.Contains(command.TaskType) && !_followed.Contains(command.TaskType))
         {
-            PersistFor(ActorRefs.Nobody, new TaskTypeRemembered { TaskType = command.TaskType, IsPrivate = true }, e => _private.Add(e.TaskType));
+            PersistFor(ActorRefs.Nobody, new TaskTypeRemembered { TaskType = command.TaskType, IsPrivate = true }, Apply);
         }
     }
 }

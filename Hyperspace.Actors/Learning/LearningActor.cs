@@ -142,6 +142,9 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(Started), new Started(), StartDelay);
 
+        // An outline names a followed task type only after the list has been loaded.
+        _followed.Tell(new FollowMessages.StartAll());
+
         _lessonSubscription = _exchange.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote], (records, stopped) =>
             Task.Run(() => _lessons.AddPublic(records), stopped)
         );

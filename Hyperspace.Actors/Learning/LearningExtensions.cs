@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
@@ -57,7 +58,7 @@ public static class LearningExtensions
                             new FollowedTaskTypesActor(
                                 registry,
                                 resolver.GetRequiredService<PublicExchange>(),
-                                resolver.GetRequiredService<PeerOptions>().Share
+                                resolver.GetRequiredService<TrajectoryServices>().Access
                             )
                         ),
                 _ => FollowedTaskTypesActor.EntityId
@@ -259,7 +260,7 @@ public static class LearningExtensions
             s.GetService<VectorStore>(),
             s.GetService<ILogger<RecallSearch>>()
         ));
-        services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Directory(s)));
+        services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Directory(s), s.GetService<SharedLog>()));
         services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Directory(s)));
         services.AddSingleton(s => new LessonOutcomes(
             s.GetRequiredService<OutcomeLog>(),

@@ -377,6 +377,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var invoke = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, timeout)
         {
             Lessons = carried?.Lessons,
+            Caller = messages.GetCaller(state, step),
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
             IsTaskStep = true,

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -56,15 +57,18 @@ internal sealed class StepMessages(InvocationServices services, FileStore files,
         }
 
         var request = state.Begun.Request.ForStep(step.Step);
-        var delivery = new StepDelivery(taskType, TaskRuns.GetInput(state, step), request.Scope.ForTenant(request.Tenant), worker.GetProvider())
+        var delivery = new StepDelivery(taskType, TaskRuns.GetInput(state, step), LessonRules.GetReaders(state.Begun.Request, step.Step), worker.GetProvider())
         {
             ShareLessons = LessonRules.SharesLessons(request, step.Step, taskType),
-            ServesOtherPeer = request.ServesOtherPeer,
             ConversationId = request.ConversationId,
         };
         var carried = await playbooks.SelectAsync(delivery).ConfigureAwait(false);
         return carried is null ? null : carried with { Lessons = carried.Lessons with { IsReviewable = TaskRuns.IsReviewable(state) } };
     }
+
+    /// <summary>Returns the party that receives a step's output.</summary>
+    public WorkCaller GetCaller(TaskState state, StepState step) =>
+        WorkCaller.Of(LessonRules.GetReaders(state.Begun.Request, step.Step), services.Catalog.Self.ToString());
 
     /// <summary>Returns the parameters of a step's call. A worker receives a message, and any other tool receives the input's data.</summary>
     public string CreateParameters(TaskState state, StepState step, ToolDefinition? tool, string input, WorkOrigin origin)

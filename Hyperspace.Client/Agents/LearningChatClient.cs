@@ -246,6 +246,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             )
             {
                 WorkerTask = TaskContext.Current,
+                OnBehalfOf = Serving.ServedCaller.Current,
             }
         );
     }

@@ -54,8 +54,8 @@ internal sealed class LessonCache(TimeProvider time)
         }
     }
 
-    // A conversation that is held out stays so, and no other receives its reduced lessons.
-    private static string GetControlKey(AgentStep step) => $"control\n{step.User}\n{step.Conversation}\n{step.Lessons}";
+    // A conversation that is held out stays so, and no other receives its reduced lessons. No caller receives the lessons that were selected for another.
+    private static string GetControlKey(AgentStep step) => $"control\n{step.OnBehalfOf}\n{step.User}\n{step.Conversation}\n{step.Lessons}";
 
-    private static string[] GetSharedKeys(AgentStep step) => [$"tools\n{string.Join('\n', step.Tools ?? [])}", "latest"];
+    private static string[] GetSharedKeys(AgentStep step) => [$"tools\n{step.OnBehalfOf}\n{string.Join('\n', step.Tools ?? [])}", $"latest\n{step.OnBehalfOf}"];
 }

@@ -34,6 +34,9 @@ internal sealed record Turn(
     /// <summary>The worker's task whose handler makes the call, or null.</summary>
     public TaskContext? WorkerTask { get; init; }
 
+    /// <summary>The caller of the task or tool call whose handler makes the call, or null.</summary>
+    public string? OnBehalfOf { get; init; }
+
     public IEnumerable<string> ToolNames => Tools.SelectMany(tool => (tool as HostedMcpServerTool)?.AllowedTools ?? [tool.Name]);
 }
 
@@ -53,6 +56,9 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
 
     /// <summary>The worker's task that the run serves, or null.</summary>
     public TaskContext? WorkerTask { get; set; }
+
+    /// <summary>The caller of the task or tool call that the run serves, or null.</summary>
+    public string? OnBehalfOf { get; set; }
 
     public List<ObservedCall> Calls { get; } = [];
 
@@ -120,7 +126,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     {
         load ??= call => call;
         var run = Resume(turn, load) ?? Start(turn, load);
-        JoinTask(run, turn.WorkerTask);
+        JoinTask(run, turn.WorkerTask, turn.OnBehalfOf ?? run.OnBehalfOf);
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
 
         // Constant instructions keep the provider's prompt cache valid.
@@ -243,7 +249,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private static bool Continues(Turn next, TrackedRun run)
     {
         var isSame = next.StoredId is null ? next.UserText == run.Last.UserText || AddsUserText(next, run.Last) : next.StoredId == run.Last.StoredId;
-        isSame &= next.WorkerTask == run.WorkerTask;
+        isSame &= next.WorkerTask == run.WorkerTask && next.OnBehalfOf == run.OnBehalfOf;
         if (run.Requested.Count == 0)
         {
             // A run whose first call failed has crashed only if no retry follows.
@@ -311,8 +317,14 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     }
 
     // A run that waited for an approval can go on in a later task, whose lessons then apply.
-    private void JoinTask(TrackedRun run, TaskContext? task)
+    private void JoinTask(TrackedRun run, TaskContext? task, string? onBehalfOf)
     {
+        if (onBehalfOf != run.OnBehalfOf)
+        {
+            run.OnBehalfOf = onBehalfOf;
+            run.Instructions = null;
+        }
+
         if (task is null || task == run.WorkerTask)
         {
             return;
@@ -425,7 +437,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             SystemPrompt: first.SystemPrompt.Length == 0 ? null : Shorten(first.SystemPrompt, MaxSystemLength),
             Lessons: first.Options.Lessons,
             Opening: run.Conversation.IsOpening,
-            Assignment: run.WorkerTask?.Assignment is { } task ? new(task.TaskType, Caller: task.Caller) : null
+            Assignment: run.WorkerTask?.Assignment is { } task ? new(task.TaskType, Caller: task.Caller) : null,
+            OnBehalfOf: run.OnBehalfOf
         );
     }
 

@@ -24,6 +24,10 @@ namespace Hyperspace.Client.Api;
 /// are returned as matches.
 /// </param>
 /// <param name="Assignment">The task that the agent does as a worker, if any. Pass it with the tools, and with the run.</param>
+/// <param name="OnBehalfOf">
+/// The onBehalfOf of the task or tool call on which the agent works. The run receives only the lessons that this caller may read.
+/// With an assignment but without this value, only public lessons are added to the task's.
+/// </param>
 [Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -39,7 +43,8 @@ public sealed record AgentStep(
     bool? Lessons = null,
     bool? Opening = null,
     [MaxLength(AgentStep.MaxMessages), MaxItemLength(8192)] IReadOnlyList<string>? Messages = null,
-    WorkerAssignment? Assignment = null
+    WorkerAssignment? Assignment = null,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<AgentGuidance>
 {
     internal const int MaxMessages = 64;
@@ -103,7 +108,7 @@ public sealed record AgentTurn([AllowedValues("user", "assistant")] string Role,
 public sealed record LessonExposure(
     [MaxLength(1024), MaxItemLength(64)] IReadOnlyList<string> Lessons,
     bool HeldOut = false,
-    [Range(0.0, 0.5)] double Share = 0
+    [Range(0.0, 0.9)] double Share = 0
 );
 
 /// <summary>A completed tool call of an agent.</summary>
@@ -121,7 +126,7 @@ public sealed record AgentCall(
 /// <summary>The running totals of a model that is paid outside the peer. A repeated report adds nothing, and the next report makes up for a lost one.</summary>
 /// <param name="MeterId">A random ID that the caller chooses when it starts counting from zero.</param>
 /// <param name="Tokens">The total input and output tokens.</param>
-/// <param name="Cost">The total cost in USDC. Omit it if the model's price is unknown.</param>
+/// <param name="Cost">The total cost in USDC. A budget needs it, as does a session without a limit in tokens.</param>
 /// <param name="Budget">The budget of the meter's own session, in USDC. It is fixed by the first report.</param>
 /// <param name="MaxTokens">The token limit of the meter's own session. It is fixed by the first report.</param>
 /// <param name="SessionId">An existing session to charge, instead of budget and maxTokens.</param>
@@ -136,7 +141,7 @@ public sealed record AgentUsage(
 
 /// <summary>The lessons and the budget verdict for an agent's next model call.</summary>
 /// <param name="Instructions">The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run.</param>
-/// <param name="Allowed">Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist.</param>
+/// <param name="Allowed">Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or is unknown.</param>
 /// <param name="Warnings">Messages to log for the developer.</param>
 /// <param name="MaxCost">The meter's total cost at which the budget is spent, or null if unknown. Enforce it while the peer is unavailable.</param>
 /// <param name="MaxTokens">The meter's total tokens at which the budget is spent, or null if unknown or unlimited.</param>

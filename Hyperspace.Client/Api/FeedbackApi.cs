@@ -102,11 +102,13 @@ public sealed record PlaybookOverview(
 /// <param name="TaskType">The task type.</param>
 /// <param name="Tools">The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context.</param>
 /// <param name="Task">A task, which chooses among the lessons if not all of them fit.</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("playbook.show", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record PlaybookShow(
     string TaskType,
     [MaxLength(1024), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
-    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Task = null
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Task = null,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<PlaybookText>;
 
 /// <summary>An agent's lessons.</summary>

@@ -29,7 +29,7 @@ namespace Hyperspace.Client.Api;
 /// "private", no outline is published.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
-/// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
+/// <param name="PrivateTaskType">Whether the public outline omits the task type even if its name is public already. Any other name is always omitted.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
 /// <param name="Reflect">Whether the peer may draw lessons from the run.</param>
 /// <param name="By">
@@ -154,6 +154,7 @@ public sealed record LearningFollow(string TaskType, [MaxLength(128)] string? Pu
 /// <param name="PrivateTaskType">
 /// Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name.
 /// </param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("learning.context", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LearningContext(
     string TaskType = "general",
@@ -163,7 +164,8 @@ public sealed record LearningContext(
     [MaxLength(128)] string? SessionId = null,
     [AllowedValues("circles", "mine", "network", "none")] string Notes = "circles",
     bool IncludePublic = false,
-    bool PrivateTaskType = false
+    bool PrivateTaskType = false,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<RunContext>;
 
 /// <summary>The result of recording a run.</summary>

@@ -18,6 +18,7 @@ namespace Hyperspace.Client.Api;
 /// prompt or to a failed call's output, and usually nothing.
 /// </param>
 /// <param name="Command">The failed command or tool, for the mode "failure".</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("learning.recall", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LearningRecall(
     [MaxLength(LessonBounds.MaxSearchTextLength)] string Query,
@@ -27,7 +28,8 @@ public sealed record LearningRecall(
     [MaxLength(LessonBounds.MaxKinds), MaxItemLength(LessonBounds.MaxKindLength)] IReadOnlyList<string>? Kinds = null,
     [MaxLength(LessonBounds.MaxTools), MaxItemLength(LessonBounds.MaxToolIdLength)] IReadOnlyList<string>? Tools = null,
     [AllowedValues(RecallModes.Recall, RecallModes.Prompt, RecallModes.Failure)] string Mode = RecallModes.Recall,
-    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Command = null
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Command = null,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<IReadOnlyList<RecalledItem>>;
 
 /// <summary>The values of <see cref="LearningRecall.Mode"/>.</summary>

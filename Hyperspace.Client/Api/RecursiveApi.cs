@@ -33,7 +33,7 @@ namespace Hyperspace.Client.Api;
 /// and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any
 /// tool by its ID.
 /// </param>
-/// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.</param>
+/// <param name="Reward">The reward to record if the task completes, from 0 to 1. A failure then records 0. If omitted, the task is not shared as a run.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
 /// <param name="HandlerSessionId">
 /// The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels this one, and that session pays if the call names
@@ -53,6 +53,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="ExpectedTasks">
 /// The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so that the session counts a whole burst.
 /// </param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] object Task,
@@ -74,7 +75,8 @@ public sealed record RecursiveRun(
     [MaxLength(256)] string? ConversationId = null,
     [MaxLength(512)] string? Worker = null,
     bool ShareLessons = false,
-    [Range(1, 100_000_000)] int? ExpectedTasks = null
+    [Range(1, 100_000_000)] int? ExpectedTasks = null,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -207,6 +209,10 @@ public sealed record RecursiveRate(
 /// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
+/// <param name="ShareLessons">
+/// Whether work for any caller receives your circle's lessons, or your private ones if you have no circle. A result can repeat them to a stranger.
+/// By default, work receives only the lessons that its caller may read. A model cannot set this.
+/// </param>
 [Method("recursive.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveServe(
     string TaskType,
@@ -214,7 +220,8 @@ public sealed record RecursiveServe(
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
     [Range(1, 100)] int? AtOnce = null,
-    [MaxLength(64)] string? Audience = null
+    [MaxLength(64)] string? Audience = null,
+    bool ShareLessons = false
 ) : IRequest<ServedTaskType>;
 
 /// <summary>Reports progress on a task assigned to you.</summary>
@@ -496,6 +503,7 @@ public sealed record NotedTask(string TaskId);
 /// <param name="Metadata">The object with which the caller described the task, if any.</param>
 /// <param name="ConversationId">A UUID that all turns of one caller's conversation share, or null outside a conversation.</param>
 /// <param name="Caller">The caller whose playbook came with the task, or null if none did.</param>
+/// <param name="OnBehalfOf">An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,
@@ -510,7 +518,8 @@ public sealed record AssignedTask(
     IReadOnlyList<TaskPart>? Parts = null,
     JsonElement? Metadata = null,
     string? ConversationId = null,
-    TaskCaller? Caller = null
+    TaskCaller? Caller = null,
+    string? OnBehalfOf = null
 );
 
 /// <summary>The caller whose playbook came with a task.</summary>

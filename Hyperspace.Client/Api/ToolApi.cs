@@ -77,6 +77,10 @@ public sealed record ToolProvider(
 /// <param name="Capabilities">Lowercase tags for discovery.</param>
 /// <param name="Resumes">The connectionId of your lost connection, whose calls move to this one. The SDKs set it.</param>
 /// <param name="Running">The IDs of the unanswered calls that you received. The lost connection's other calls are delivered again.</param>
+/// <param name="ShareLessons">
+/// Whether work for any caller receives your circle's lessons, or your private ones if you have no circle. A result can repeat them to a stranger.
+/// By default, work receives only the lessons that its caller may read. A model cannot set this.
+/// </param>
 [Method("tool.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
 public sealed record ToolServe(
     [MaxLength(128)] string Name,
@@ -88,7 +92,8 @@ public sealed record ToolServe(
     [MaxLength(64)] string? Audience = null,
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
     [MaxLength(64)] string? Resumes = null,
-    [MaxLength(1024), MaxItemLength(64)] IReadOnlyList<string>? Running = null
+    [MaxLength(1024), MaxItemLength(64)] IReadOnlyList<string>? Running = null,
+    bool ShareLessons = false
 ) : IRequest<ToolOffer>;
 
 /// <summary>
@@ -138,8 +143,9 @@ public sealed record AnsweredCall(string CallId);
 /// <param name="Params">The parameters, which match the tool's schema.</param>
 /// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
 /// <param name="Traceparent">The call's W3C Trace Context traceparent, if any.</param>
+/// <param name="OnBehalfOf">An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons.</param>
 [Notification("tool.request")]
-public sealed record AssignedCall(string CallId, string Tool, JsonElement Params, string Caller, string? Traceparent);
+public sealed record AssignedCall(string CallId, string Tool, JsonElement Params, string Caller, string? Traceparent, string? OnBehalfOf = null);
 
 /// <summary>Notifies a tool's program that a call was canceled or has timed out.</summary>
 /// <param name="CallId">The call ID from the tool.request notification.</param>
@@ -263,6 +269,7 @@ public sealed record ToolDiscover(
 /// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking.
 /// </param>
 /// <param name="HandlerSessionId">The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the call.</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("tool.invoke", Allow.Agent | Allow.Remote, ResultText.FromTool)]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
@@ -274,7 +281,8 @@ public sealed record ToolInvoke(
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(256)] string? ProgressId = null,
     [MaxLength(1024)] string? Fallback = null,
-    [MaxLength(128)] string? HandlerSessionId = null
+    [MaxLength(128)] string? HandlerSessionId = null,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<ToolResult>;
 
 /// <summary>

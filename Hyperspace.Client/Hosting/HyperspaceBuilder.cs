@@ -13,10 +13,18 @@ public sealed class HyperspaceBuilder
 
     /// <summary>Offers a function as a tool.</summary>
     /// <inheritdoc cref="HyperspaceClient.OfferAsync" path="/param"/>
-    public HyperspaceBuilder AddTool(string name, string description, Delegate function, decimal? price = null, string? audience = null, int atOnce = 100)
+    public HyperspaceBuilder AddTool(
+        string name,
+        string description,
+        Delegate function,
+        decimal? price = null,
+        string? audience = null,
+        int atOnce = 100,
+        bool shareLessons = false
+    )
     {
         Services.AddSingleton(provider =>
-            FunctionHandler.ForTool(function, new(name, description, default, price, AtOnce: atOnce, Audience: audience), provider)
+            FunctionHandler.ForTool(function, new(name, description, default, price, AtOnce: atOnce, Audience: audience, ShareLessons: shareLessons), provider)
         );
         return this;
     }
@@ -29,10 +37,13 @@ public sealed class HyperspaceBuilder
         decimal? price = null,
         string? audience = null,
         int atOnce = 1,
-        string description = ""
+        string description = "",
+        bool shareLessons = false
     )
     {
-        Services.AddSingleton(provider => FunctionHandler.ForTasks(handler, new(taskType, description, price, AtOnce: atOnce, Audience: audience), provider));
+        Services.AddSingleton(provider =>
+            FunctionHandler.ForTasks(handler, new(taskType, description, price, AtOnce: atOnce, Audience: audience, ShareLessons: shareLessons), provider)
+        );
         return this;
     }
 }

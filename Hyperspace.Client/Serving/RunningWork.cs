@@ -53,6 +53,7 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
     private async Task<IRequest> HandleAsync(CancellationToken canceled)
     {
         using var trace = StartTrace();
+        using var caller = ServedCaller.Enter(work);
         TaskContext.Current = work.Task;
         try
         {

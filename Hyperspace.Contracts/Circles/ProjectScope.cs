@@ -124,6 +124,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The IDs of other owners' sessions that a provider may use, because it is working on their tasks.</summary>
     public IReadOnlyList<string> LentSessions { get; init; } = [];
 
+    /// <summary>The caller for which the request's agent works, or null. The request receives only the lessons that this caller may read too.</summary>
+    public WorkCaller? OnBehalfOf { get; init; }
+
     /// <summary>Returns a key that is equal for scopes with the same content. The record's own equality compares its lists by reference.</summary>
     public object ToKey()
     {

@@ -126,8 +126,8 @@ public static class TrajectoryCommands
         /// </summary>
         public Audience? Audience { get; init; }
 
-        /// <summary>Whether strangers may learn the task type's name. Leave this false if a language model chose the name.</summary>
-        public bool IsTaskTypePublic { get; init; }
+        /// <summary>Whether the outline omits even a task type whose name is public already.</summary>
+        public bool HidesTaskType { get; init; }
     }
 
     /// <summary>

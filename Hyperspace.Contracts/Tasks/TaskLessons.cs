@@ -80,15 +80,12 @@ public interface ITaskPlaybooks
 /// <summary>A step on its way to a worker.</summary>
 /// <param name="TaskType">The step's task type.</param>
 /// <param name="Input">The step's input as text.</param>
-/// <param name="Scope">The step's scope, with the tenant that began its task.</param>
+/// <param name="Scope">The step's scope, with the tenant that began its task and the caller for which that tenant works.</param>
 /// <param name="WorkerPeer">The ID of the worker's peer.</param>
 public sealed record StepDelivery(string TaskType, string Input, ProjectScope Scope, string WorkerPeer)
 {
     /// <inheritdoc cref="TaskRequest.ShareLessons"/>
     public bool ShareLessons { get; init; }
-
-    /// <inheritdoc cref="TaskRequest.ServesOtherPeer"/>
-    public bool ServesOtherPeer { get; init; }
 
     /// <inheritdoc cref="TaskRequest.ConversationId"/>
     public string? ConversationId { get; init; }

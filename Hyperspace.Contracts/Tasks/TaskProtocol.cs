@@ -109,6 +109,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether the task is part of another peer's task, whose answer could repeat this peer's lessons. The peer sets it.</summary>
     public bool ServesOtherPeer { get; init; }
 
+    /// <summary>The text form of the <see cref="WorkCaller"/> for which the task's caller works, or null.</summary>
+    public string? OnBehalfOf { get; init; }
+
     /// <summary>The task's ancestors and the limits that it inherits from them.</summary>
     public TaskLineage Lineage { get; init; } = TaskLineage.None;
 

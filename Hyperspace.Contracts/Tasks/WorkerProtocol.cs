@@ -69,6 +69,9 @@ public static class WorkerCommands
         /// <summary>The caller's lessons, or null if it sent no playbook.</summary>
         public TaskLessons? Lessons { get; init; }
 
+        /// <summary>The party that receives the result.</summary>
+        public WorkCaller OnBehalfOf { get; init; } = WorkCaller.Stranger;
+
         /// <summary>Receives the worker's progress messages, or null. The callback must not block.</summary>
         public Action<string>? OnProgress { get; init; }
 
@@ -160,6 +163,9 @@ public sealed record TaskAssigned(string WorkId, string TaskType, TaskMessage Me
     /// <summary>The peer ID of the caller, who receives the answer.</summary>
     public string Caller { get; init; } = "";
 
+    /// <inheritdoc cref="WorkerCommands.Assign.OnBehalfOf"/>
+    public WorkCaller OnBehalfOf { get; init; } = WorkCaller.Stranger;
+
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }
 }
@@ -188,7 +194,11 @@ public sealed record WorkerAnswer(string Question, string? Data, string Answer)
 /// <param name="Params">The validated parameters, as JSON text.</param>
 /// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
 /// <param name="Traceparent">The call's W3C Trace Context traceparent, or null.</param>
-public sealed record CallAssigned(string WorkId, string Params, string Caller, string? Traceparent);
+public sealed record CallAssigned(string WorkId, string Params, string Caller, string? Traceparent)
+{
+    /// <inheritdoc cref="WorkerCommands.Assign.OnBehalfOf"/>
+    public WorkCaller OnBehalfOf { get; init; } = WorkCaller.Stranger;
+}
 
 /// <summary>Notifies a worker that the caller is no longer waiting for a task.</summary>
 public sealed record TaskCanceled(string WorkId);

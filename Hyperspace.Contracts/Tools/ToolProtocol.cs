@@ -352,6 +352,9 @@ public static class ToolCommands
         /// <summary>The lessons that a task's step carries to an agent, or null. They are not stored with the call.</summary>
         public Tasks.TaskLessons? Lessons { get; init; }
 
+        /// <summary>The caller of a task's step. If null, the scope decides who reads the result.</summary>
+        public Circles.WorkCaller? Caller { get; init; }
+
         /// <summary>Whether a remote provider must fail and refund the call if the result exceeds the size limit, instead of truncating the result.</summary>
         public bool RequiresCompleteResult { get; init; }
 

@@ -78,6 +78,7 @@ internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
             (HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)),
             (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? "")),
             (RequestScope.UserHeader, name),
+            (RequestScope.OnBehalfOfHeader, $"{RequestScope.ReadWorkCaller(Terminal.GetVariable(HyperspaceClientOptions.OnBehalfOfVariable))}"),
         ];
     }
 

@@ -41,7 +41,7 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
         if (current?["env_vars"] is null)
         {
             // Codex passes only a few standard variables, and those listed here, to a server.
-            entry["env_vars"] = ToArray(["HYPERSPACE_DATA", "HYPERSPACE_RUN", "DOTNET_ROOT", Variable]);
+            entry["env_vars"] = ToArray(["HYPERSPACE_DATA", "HYPERSPACE_RUN", "HYPERSPACE_ON_BEHALF_OF", "DOTNET_ROOT", Variable]);
         }
 
         return entry;

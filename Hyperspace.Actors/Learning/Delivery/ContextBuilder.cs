@@ -102,7 +102,10 @@ public sealed class ContextBuilder
     {
         var scope = _directory.GetReaderScope(reader.Scope);
         var candidates = await _selector.FindAsync(reader, run, cancellationToken).ConfigureAwait(false);
-        return Build(candidates, run, () => _groups.Assign(new(run.TaskType, scope.Audience), conversation, GetShare(run.TaskType, scope), _time.GetUtcNow()));
+        var playbook = new PlaybookKey(run.TaskType, scope.Audience);
+        var built = Build(candidates, run, () => _groups.Assign(playbook, conversation, GetShare(run.TaskType, scope), _time.GetUtcNow()));
+        _selector.RecordDisclosure(reader.Scope, built.Lessons.Select(lesson => lesson.Entry));
+        return built;
     }
 
     /// <summary>Fits a run's candidates into its budget. If any of them comes from feedback, it assigns the run to a group of the holdout.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Lessons.Triggers;
@@ -23,13 +24,15 @@ public sealed class LessonSelector
     private readonly RecallSearch _search;
     private readonly IPeerDirectory _directory;
     private readonly LessonIndex _index;
+    private readonly SharedLog? _shared;
 
     // An offer is a run's task type together with its tools and their signatures.
     private readonly ConcurrentDictionary<string, RankedLessons> _rankingsByOffer = new();
 
     /// <summary>Creates a selector that stays up to date with the catalog.</summary>
-    internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
+    internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory, SharedLog? shared = null)
     {
+        _shared = shared;
         _catalog = catalog;
         _search = search;
         _directory = directory;
@@ -43,10 +46,12 @@ public sealed class LessonSelector
     public async Task<IReadOnlyList<SelectedLesson>> SelectAsync(LessonReader reader, Occasion occasion, CancellationToken cancellationToken = default)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        var rule = GetRule(occasion);
+        var rule = GetRule(occasion, reader);
         var admitted = await FindAdmittedAsync(occasion, reader, rule).ConfigureAwait(false);
         var unseen = SelectedLesson.From(admitted.Where(entry => !reader.Has(entry.Lesson)));
-        return new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
+        var selected = new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
+        RecordDisclosure(reader.Scope, selected.Select(lesson => lesson.Entry));
+        return selected;
     }
 
     /// <summary>Searches lessons together with runs and notes. The mode of the options is the occasion.</summary>
@@ -66,8 +71,20 @@ public sealed class LessonSelector
             _ => new Occasion.Recall(text, options.TaskType),
         };
         var reader = new LessonReader(options.Scope);
-        var rule = GetRule(occasion, options.TaskType);
-        return await _search.SearchAsync(text, Restrict(options, reader, rule), findNotes).ConfigureAwait(false);
+        var rule = GetRule(occasion, reader, options.TaskType);
+        var hits = await _search.SearchAsync(text, Restrict(options, reader, rule), findNotes).ConfigureAwait(false);
+        RecordDisclosure(reader.Scope, hits.Select(hit => hit.Entry).OfType<LessonEntry>());
+        return hits;
+    }
+
+    /// <summary>Lists the delivered lessons that a seller shares with another peer as data that has left this peer.</summary>
+    internal void RecordDisclosure(ProjectScope scope, IEnumerable<LessonEntry> delivered)
+    {
+        var access = new CallerAccess(scope, _directory);
+        foreach (var entry in delivered.Where(entry => access.Discloses(entry.Lesson)))
+        {
+            _shared?.RecordLessons(scope.OnBehalfOf!.Peer, entry.TaskType, [entry.Text]);
+        }
     }
 
     /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
@@ -96,7 +113,7 @@ public sealed class LessonSelector
     internal async Task<EligibleLessons> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        var rule = GetRule(run);
+        var rule = GetRule(run, reader);
         var ranked = GetRanking(run);
         return new EligibleLessons(
             Conventions: ToSelected(ranked.RankConventions(run)),
@@ -112,7 +129,8 @@ public sealed class LessonSelector
     internal (IEnumerable<LessonEntry> Conventions, IEnumerable<LessonEntry> Advice) GetSnapshot(LessonReader reader, Occasion.Run run)
     {
         var ranked = GetRanking(run);
-        return (Admit(ranked.Conventions, reader, GetRule(run)), Admit(ranked.Advice, reader, GetRule(run)));
+        var rule = GetRule(run, reader);
+        return (Admit(ranked.Conventions, reader, rule), Admit(ranked.Advice, reader, rule));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
@@ -144,10 +162,11 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
-    private DeliveryRule GetRule(Occasion occasion, string? taskType = null) =>
+    private DeliveryRule GetRule(Occasion occasion, LessonReader reader, string? taskType = null) =>
         DeliveryRule.For(occasion) with
         {
             Playbook = _catalog.GetPlaybook(taskType ?? occasion.DerivedFrom),
+            Caller = new(reader.Scope, _directory),
         };
 
     private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();

@@ -38,8 +38,7 @@ public sealed record AssignedLessons(string TaskType, IReadOnlyList<string> Less
 }
 
 /// <summary>
-/// Decides which lessons leave with a task, and which ones its worker receives. No other type discloses a lesson outside its audience (ADR-0166). This type
-/// is thread-safe.
+/// Decides which lessons leave with a task, and which ones its worker receives (ADR-0166). This type is thread-safe.
 /// </summary>
 public sealed class TaskPlaybooks(ContextBuilder builder, LessonOutcomes outcomes, IPeerDirectory directory, SharedLog? shared = null) : ITaskPlaybooks
 {
@@ -47,13 +46,13 @@ public sealed class TaskPlaybooks(ContextBuilder builder, LessonOutcomes outcome
     public async Task<CarriedLessons?> SelectAsync(StepDelivery step)
     {
         var isInAudience = directory.IsInAudience(step.WorkerPeer, step.Scope.Audience);
-        var mayRead = isInAudience && !step.ServesOtherPeer;
-        if (!step.Scope.Allows(step.TaskType) || !(mayRead || step.ShareLessons))
+        if (!step.Scope.Allows(step.TaskType) || !(isInAudience || step.ShareLessons))
         {
             return null;
         }
 
-        var scope = directory.GetReaderScope(step.Scope.Audience).ForTenant(step.Scope.Tenant);
+        var served = step.Scope.OnBehalfOf is { } caller ? caller with { SharesLessons = step.ShareLessons } : null;
+        var scope = directory.GetReaderScope(step.Scope.Audience).ForTenant(step.Scope.Tenant) with { OnBehalfOf = served };
         var reader = new LessonReader(scope) { AnswersTo = GetWidestAudience(step) };
         var conversation = Conversation.OfTask(step.ConversationId, step.Input);
         var (lessons, exposure) = await builder.BuildAsync(reader, new(step.TaskType, step.Input), conversation).ConfigureAwait(false);
@@ -68,18 +67,15 @@ public sealed class TaskPlaybooks(ContextBuilder builder, LessonOutcomes outcome
         return new(new TaskLessons(sent.ConvertAll(lesson => lesson.Text), audience) { IsHeldOut = exposure.IsHeldOut }, exposure);
     }
 
-    /// <summary>Returns a task's lessons for its worker: those of this peer that all of the worker's callers may read, and then the caller's.</summary>
+    /// <summary>Returns a task's lessons for its worker: those of this peer that the task's caller may read, and then the caller's.</summary>
     /// <param name="task">The task.</param>
-    /// <param name="callers">The audience of the worker.</param>
+    /// <param name="callers">The audience of the worker, which selects its playbook.</param>
     /// <param name="tenant">The tenant that serves the task, or null.</param>
     public async Task<AssignedLessons> AssignAsync(TaskAssigned task, Audience callers, string? tenant)
     {
         var relation = GetRelation(task);
         var isHeldOut = relation is not CallerRelation.Outside && task.Lessons is { IsHeldOut: true };
-
-        // Workers of one type share a queue, so a task can come from the audience of another registration.
-        callers = directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
-        var reader = new LessonReader(directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true }) { AnswersTo = callers };
+        var reader = new LessonReader(directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true, OnBehalfOf = task.OnBehalfOf });
         var built = await builder.BuildAsync(reader, new(task.TaskType, task.Message.Summary), conversation: null).ConfigureAwait(false);
         var own = built.Lessons.Where(lesson => !(isHeldOut && lesson.IsFromFeedback)).ToList();
 
@@ -97,7 +93,7 @@ public sealed class TaskPlaybooks(ContextBuilder builder, LessonOutcomes outcome
     // Returns the audience of the lessons that may leave. Private stands for all of the scope's lessons.
     private Audience GetWidestAudience(StepDelivery step)
     {
-        var staysHere = directory.GetRelation(step.WorkerPeer) == PeerRelation.Self && !step.ServesOtherPeer;
+        var staysHere = directory.GetRelation(step.WorkerPeer) == PeerRelation.Self;
         if (staysHere || directory.Circles.Count == 0)
         {
             return Audience.Private;

@@ -36,8 +36,12 @@ public sealed class AgentService
     }
 
     /// <summary>Returns a run's lessons, and counts their delivery.</summary>
-    public Task<Reply<AgentLessons>> AdviseAsync(ProjectScope scope, Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken) =>
-        _leader.AdviseAsync(scope, run, conversation, cancellationToken);
+    public Task<Reply<AgentLessons>> AdviseAsync(ProjectScope scope, Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken)
+    {
+        // A worker that does not name its caller could be working for anyone.
+        var caller = scope.OnBehalfOf ?? (run.Assignment is null ? null : WorkCaller.Stranger);
+        return _leader.AdviseAsync(scope with { OnBehalfOf = caller }, run, conversation, cancellationToken);
+    }
 
     /// <summary>Records a conversation's run.</summary>
     public Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record run) => GuardAsync(() => _recorder.RecordAsync(run, _leader));

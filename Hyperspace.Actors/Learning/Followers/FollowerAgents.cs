@@ -150,7 +150,7 @@ public sealed class FollowerAgents : IDisposable
             CancellationToken cancellationToken
         )
         {
-            var snapshot = await follower._snapshots.GetAsync(pass, run).ConfigureAwait(false);
+            var snapshot = await follower._snapshots.GetAsync(pass with { Scope = scope }, run).ConfigureAwait(false);
             if (snapshot.Value is not { } offer)
             {
                 return snapshot.Refusal!;
@@ -235,5 +235,7 @@ public sealed class FollowerAgents : IDisposable
     private sealed class NoPublicTools : IPublicTools
     {
         public bool Contains(string toolId) => false;
+
+        public bool HasName(string name) => false;
     }
 }

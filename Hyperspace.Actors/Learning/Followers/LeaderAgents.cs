@@ -113,8 +113,11 @@ internal sealed class LeaderAgents(
                 var entries = delivered
                     .Lessons.SelectMany(view.Catalog.Find)
                     .OfType<LessonEntry>()
-                    .Select(entry => entry.Lesson.Origins.Count == 0 ? entry : entry.In(delivered.Scope, Directory, view.Catalog));
-                outcomes.RecordOpening([.. SelectedLesson.From(entries.OfType<LessonEntry>())], delivered.Scope);
+                    .Select(entry => entry.Lesson.Origins.Count == 0 ? entry : entry.In(delivered.Scope, Directory, view.Catalog))
+                    .OfType<LessonEntry>()
+                    .ToList();
+                outcomes.RecordOpening([.. SelectedLesson.From(entries)], delivered.Scope);
+                selector.RecordDisclosure(delivered.Scope, entries);
                 break;
             case AgentMessages.CheckErasure check:
                 return await leader.CheckErasureAsync(check).ConfigureAwait(false);

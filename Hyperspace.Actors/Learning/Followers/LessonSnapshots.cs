@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Followers;
@@ -16,7 +17,7 @@ internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory director
     private const int MaxLessons = 250_000;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Partition, long Offer), Snapshot> _snapshots = [];
+    private readonly Dictionary<(string Partition, WorkCaller? Caller, long Offer), Snapshot> _snapshots = [];
 
     // Replaced snapshots count too, so the cache is emptied earlier than it must be.
     private int _fetchedLessons;
@@ -24,7 +25,7 @@ internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory director
     /// <summary>Returns the lessons for a run's offer, which are at least as new as the pass.</summary>
     public Task<Reply<RankedLessons>> GetAsync(AgentPass pass, Occasion.Run run)
     {
-        var key = (pass.Scope!.Partition, RunKeys.HashToNumber(RankedLessons.GetKey(run)));
+        var key = (pass.Scope!.Partition, pass.Scope.OnBehalfOf, RunKeys.HashToNumber(RankedLessons.GetKey(run)));
         lock (_gate)
         {
             if (_snapshots.TryGetValue(key, out var known) && known.Version >= pass.LessonsVersion && !known.HasFailed)

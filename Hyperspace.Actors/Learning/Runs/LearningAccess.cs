@@ -29,6 +29,9 @@ internal sealed record LearningAccess(IPeerDirectory Directory, IPublicTools Too
     /// <summary>Returns whether this peer may write to an audience. A reader's runs stay private.</summary>
     public Func<Audience, bool> CanWrite { get; init; } = _ => true;
 
+    /// <summary>The task types that an outline may name.</summary>
+    public PublicTaskTypes TaskTypes { get; } = new(Tools);
+
     /// <summary>Returns the audience for a run or lesson when the caller did not specify one.</summary>
     public Audience GetDefaultAudience(ProjectScope scope) => Directory.GetSharingAudience(scope, Share);
 
@@ -51,7 +54,7 @@ internal sealed record LearningAccess(IPeerDirectory Directory, IPublicTools Too
         var isPrivateWork = isUnsharedTask || run.Scope.IsPrivateProject || run.Scope.UnlistedCheckout is not null;
         var forbidsOutline = Share == ShareMode.None || run.Audience is { IsPrivate: true } || isPrivateWork;
         var hasOutline = !forbidsOutline && !audience.IsPublic;
-        var revealsTaskType = audience.IsPublic || (hasOutline && run.IsTaskTypePublic);
+        var revealsTaskType = audience.IsPublic || (hasOutline && !run.HidesTaskType && TaskTypes.Contains(run.TaskType));
         var sharesResults = audience.CircleId is null || Directory.FindCircle(audience) is { SharesResults: true };
         var withheld = sharesResults ? Withheld.Nothing : GetWithheld(run);
         return new RunSharing(audience, hasOutline, revealsTaskType) { Withheld = run.Task is { IncludesResults: false } ? Withheld.Text : withheld };

@@ -88,8 +88,11 @@ internal static class TaskRuns
             _ => null,
         };
 
+    // A failure shares nothing that a success would not, so both need the caller's reward.
     private static bool IsShared(TaskState task) =>
-        task.Begun.Request is { TaskType: not null, IsShared: true } && GetReward(task) is not null && task.Steps.Exists(step => !step.Outcomes.IsEmpty);
+        task.Begun.Request is { TaskType: not null, IsShared: true, Sharing.Reward: not null }
+        && GetReward(task) is not null
+        && task.Steps.Exists(step => !step.Outcomes.IsEmpty);
 
     // A worker's middleware teaches its scope, which a private task's correction must not reach.
     private static bool TeachesItsScope(TaskRequest request) => request.RunAudience is not { IsPublic: false } audience || audience == request.Scope.Audience;
@@ -112,7 +115,6 @@ internal static class TaskRuns
             Output = isCompleted ? ToText(task.GetOutput()) : null,
             Reward = GetReward(task) ?? run.Reward,
             SkipsReflection = !isCompleted,
-            IsTaskTypePublic = request.Audience is { IsPublic: true },
         };
     }
 

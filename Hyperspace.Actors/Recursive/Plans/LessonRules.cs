@@ -1,4 +1,5 @@
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -39,12 +40,24 @@ internal static class LessonRules
         return isChosenByCaller && (step.ShareLessons ?? request.ShareLessons);
     }
 
+    /// <summary>Returns the scope of those who read a step's output. A handler that names only its session works for an unknown caller.</summary>
+    public static ProjectScope GetReaders(TaskRequest request, PlanStep step)
+    {
+        var unnamed = request.ServesOtherPeer ? WorkCaller.Stranger : null;
+        return request.ForStep(step).Scope.ForTenant(request.Tenant) with
+        {
+            OnBehalfOf = request.OnBehalfOf is { } text ? WorkCaller.Parse(text) : unnamed,
+            ReadsGeneralLessons = true,
+        };
+    }
+
     /// <summary>Gives the subtask of a nested plan its step's choice.</summary>
     public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step) =>
         subtask with
         {
             ShareLessons = step.ShareLessons ?? parent.ShareLessons,
             RootTaskType = parent.TaskType ?? parent.RootTaskType,
+            OnBehalfOf = parent.OnBehalfOf,
         };
 
     /// <summary>Returns the refusal for the first step that shares lessons without the right to, or null.</summary>

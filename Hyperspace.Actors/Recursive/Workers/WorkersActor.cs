@@ -330,7 +330,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             _state = _state.Start(work, worker, Now);
             if (WorkerQueues.HoldsCalls(worker.TaskType))
             {
-                worker.Agent.Tell(new CallAssigned(work.Id, work.Request.Message.ToValue(), work.Request.Peer, work.Request.Traceparent));
+                var call = new CallAssigned(work.Id, work.Request.Message.ToValue(), work.Request.Peer, work.Request.Traceparent);
+                worker.Agent.Tell(call with { OnBehalfOf = work.Request.OnBehalfOf });
                 continue;
             }
 
@@ -392,6 +393,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
                 Answers = work.Request.Answers,
                 Lessons = work.Request.Lessons,
                 Caller = work.Request.Peer,
+                OnBehalfOf = work.Request.OnBehalfOf,
                 Traceparent = work.Request.Traceparent,
             }
         );

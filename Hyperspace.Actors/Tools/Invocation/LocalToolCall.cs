@@ -123,6 +123,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             OnProgress = OnProgress,
             ConversationTag = ConversationTag,
             Lessons = Command.Lessons,
+            Caller = Caller,
         };
         try
         {

@@ -604,6 +604,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             ResultTag = ResultTag,
             ConversationTag = ConversationTag,
             Playbook = Command.Lessons?.ToWire(),
+            Readers = ResultAudience.Describe(Caller, Command.ToolId.GetProvider(), Services.Peer.Directory),
             MaxFileBytes = Math.Min(Services.Files.Store.MaxBytes, Command.NeedsInlineFiles ? Runtime.Files.FileLimits.MaxInlineBytes : long.MaxValue),
             WantsProgress = OnProgress is not null,
         };

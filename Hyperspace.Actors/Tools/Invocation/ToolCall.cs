@@ -108,6 +108,9 @@ internal abstract class ToolCall : IDisposable
 
     protected CallKey LocalKey => new(Services.Catalog.Self.ToString(), Reservation.Id);
 
+    /// <summary>The party that receives the call's result.</summary>
+    protected WorkCaller Caller => Command.Caller ?? WorkCaller.Of(Command.Scope, LocalKey.Caller);
+
     /// <summary>The call's tag from <see cref="ResultTags"/>, or empty unless it serves an end user.</summary>
     protected ByteString ResultTag =>
         Reservation.ServesEndUsers ? field ??= ResultTags.Compute(LocalKey.Caller, Command.Scope, Command.IdempotencyKey ?? Reservation.Id) : ByteString.Empty;

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -69,6 +70,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message, task.GetRawText())
         {
             Lessons = call?.Lessons,
+            OnBehalfOf = call?.Caller ?? WorkCaller.Stranger,
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
         };

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -35,6 +36,7 @@ internal sealed class ConnectionRunner(IReadOnlyActorRegistry registry) : IToolR
         var id = Guid.CreateVersion7().ToString("N");
         var assign = new WorkerCommands.Assign(call?.Key.Caller ?? "", id, WorkerQueues.ForTool(definition.Name), new TaskMessage([new(data)]), Origin: null)
         {
+            OnBehalfOf = call?.Caller ?? WorkCaller.Stranger,
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
         };

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -22,6 +23,9 @@ internal sealed record PricedCall(CallKey Key, ToolPrice Price)
 
     /// <inheritdoc cref="WorkerCommands.Assign.Lessons"/>
     public TaskLessons? Lessons { get; init; }
+
+    /// <summary>The party that receives the result.</summary>
+    public WorkCaller Caller { get; init; } = WorkCaller.Stranger;
 
     /// <summary>The contents of the parameters' files by their hashes, for a runner that attaches files.</summary>
     public IReadOnlyDictionary<string, byte[]> Files { get; init; } = ImmutableDictionary<string, byte[]>.Empty;

@@ -13,6 +13,7 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -464,6 +465,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             OnProgress = OnProgress is null ? null : progress => OnProgress(progress),
             ConversationTag = order.ConversationTag,
             Lessons = order.Lessons,
+            Caller = order.Caller is null ? WorkCaller.Stranger with { Peer = Key.Caller } : WorkCaller.FromWire(Key.Caller, order.Readers),
         };
         var parameters = runner.WithCaller(Parameters, order.Caller);
         var run = await FileCalls.RunAsync(seller.Files, seller.Catalog, Tool, parameters, call, stop).ConfigureAwait(false);

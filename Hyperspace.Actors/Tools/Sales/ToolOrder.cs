@@ -33,6 +33,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     /// <inheritdoc cref="WorkerCommands.Assign.Lessons"/>
     public TaskLessons? Lessons { get; init; }
 
+    /// <summary>The limits of those to whom the calling peer passes the result, or null.</summary>
+    public Contracts.Wire.ResultReaders? Readers { get; init; }
+
     /// <summary>The maximum total size of the result's files, in bytes, or null if the buyer cannot fetch files.</summary>
     public long? MaxFileBytes { get; init; }
 

@@ -93,6 +93,7 @@ internal sealed class ToolRpc(Seller seller)
         var order = WithAgreedPrice(found, request.Agreed) with
         {
             Lessons = lessons,
+            Readers = request.Readers,
             ResultTag = request.ResultTag.Length == PaidOutcomes.TagBytes ? request.ResultTag : ByteString.Empty,
             ConversationTag = request.ConversationTag,
             MaxFileBytes = request.MaxFileBytes > 0 ? request.MaxFileBytes : null,

@@ -71,6 +71,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The name of the circle to use instead of the project's, or null.</summary>
     public string? Circle { get; init; }
 
+    /// <inheritdoc cref="ProjectScope.OnBehalfOf"/>
+    public WorkCaller? OnBehalfOf { get; init; }
+
     /// <summary>Whether the request comes from the command line, whose options an agent can choose.</summary>
     public bool IsCommand { get; init; }
 
@@ -123,10 +126,12 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)
     {
-        // A remote caller's headers describe another machine, and could name another tenant's client.
+        var onBehalfOf = RequestScope.ReadWorkCaller(http.Headers[RequestScope.OnBehalfOfHeader]);
+
+        // A remote caller's other headers describe another machine, and could name another tenant's client.
         if (IsRemote)
         {
-            return this with { Reader = LocalReader.ForToken(TokenId!, isCodingAgent: false) };
+            return this with { Reader = LocalReader.ForToken(TokenId!, isCodingAgent: false), OnBehalfOf = onBehalfOf };
         }
 
         var caller = this with
@@ -134,6 +139,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             Kind = GetKind(http),
             Folder = Read(http, HyperspaceClientOptions.ProjectHeader) ?? Read(http, RequestScope.FolderHeader),
             Circle = Read(http, RequestScope.CircleHeader),
+            OnBehalfOf = onBehalfOf,
             IsCommand = http.Headers.ContainsKey(RequestScope.UserHeader),
         };
         return caller with { Reader = caller.GetReader(http) };

@@ -27,6 +27,9 @@ internal static class RequestScope
     /// <summary>The HTTP header in which the command line reports its user: <c>person</c> or <c>agent</c>. Any other user is a program.</summary>
     public const string UserHeader = "Hyperspace-User";
 
+    /// <summary>The HTTP header that carries the <c>onBehalfOf</c> of the task or call on which the client works.</summary>
+    public const string OnBehalfOfHeader = "Hyperspace-On-Behalf-Of";
+
     /// <summary>The name that selects the data of all circles and projects.</summary>
     public const string AllCircles = "all";
 
@@ -72,8 +75,11 @@ internal static class RequestScope
     public static void Begin(ApiMethod method, JsonElement parameters)
     {
         var folder = Caller.IsRemote || (method.Name == "tool.invoke" && Caller.Folder is not null) ? null : parameters.FindString("folder");
-        Begin(Caller with { Folder = folder ?? Caller.Folder });
+        Begin(Caller with { Folder = folder ?? Caller.Folder, OnBehalfOf = ReadWorkCaller(parameters.FindString("onBehalfOf")) ?? Caller.OnBehalfOf });
     }
+
+    /// <summary>Reads an <c>onBehalfOf</c>, or returns null if there is none. A damaged value allows only public lessons.</summary>
+    public static WorkCaller? ReadWorkCaller(string? text) => string.IsNullOrEmpty(text) ? null : WorkCaller.Parse(text) ?? WorkCaller.Stranger;
 
     /// <summary>Replaces the scope for the rest of the current API call.</summary>
     public static void Replace(ProjectScope scope) => Current.Value?.Scope = scope;
@@ -104,7 +110,7 @@ internal static class RequestScope
     public static Func<ProjectScope> CaptureScope(this IPeerDirectory directory)
     {
         var request = Current.Value ?? new Request(ApiCaller.Unknown);
-        return () => request.Scope ??= Confine(directory, request.Caller, Resolve(directory, request.Caller));
+        return () => request.Scope ??= Confine(directory, request.Caller, Resolve(directory, request.Caller)) with { OnBehalfOf = request.Caller.OnBehalfOf };
     }
 
     /// <summary>Explains why a scope's text is private, and how to share it.</summary>

@@ -20,7 +20,8 @@ internal sealed class AgentBackend(Func<AgentService> getService, IPeerDirectory
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(20);
     private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The session did not respond in time. Try again.");
 
-    public ProjectScope Scope => RequestScope.Caller.Pass?.Scope ?? directory.GetRequestScope();
+    public ProjectScope Scope =>
+        RequestScope.Caller.Pass?.Scope is { } passed ? passed with { OnBehalfOf = RequestScope.Caller.OnBehalfOf } : directory.GetRequestScope();
 
     public async Task<TReply> AskSessionAsync<TReply>(ScopedCommand command, CancellationToken cancellationToken)
         where TReply : class =>

@@ -35,7 +35,7 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
 
     private async Task<Dto.RunContext> GetContextAsync(Dto.LearningContext request, CancellationToken cancellationToken)
     {
-        var notes = await ContextNotes.FindAsync(actors, request, cancellationToken);
+        var notes = await ContextNotes.FindAsync(actors, new(actors.Scope, directory), request, cancellationToken);
         var command = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
         {
             TokenBudget = request.TokenBudget - notes.Tokens,
@@ -171,7 +171,7 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             SharesActions = RequestScope.Caller.Kind != CallerKind.CodingAgent,
             Audience = ResolveAudience(request.Audience),
             Scope = actors.Scope,
-            IsTaskTypePublic = !request.PrivateTaskType,
+            HidesTaskType = request.PrivateTaskType,
         };
 
     private static TrajectoryStepView ToStepView(Dto.RunStep step) =>

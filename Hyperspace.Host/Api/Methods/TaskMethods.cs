@@ -300,6 +300,7 @@ internal sealed class TaskMethods(
             DrawsOnSession = request is { Reserve: false, SessionId: not null },
             IsShared = request.Share,
             ShareLessons = request.ShareLessons,
+            OnBehalfOf = actors.Scope.OnBehalfOf?.ToString(),
             HandlerSessionId = ToSessionId(request.HandlerSessionId),
             ConversationId = request.ConversationId is { Length: > 0 } conversation ? conversation : null,
             Audience = audience,

@@ -70,7 +70,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         {
             IsPriceOmitted = request.Price is null,
         };
-        var offer = await ServeAsync(serve, request.Audience, client, cancellationToken);
+        var offer = await ServeAsync(serve, request.Audience, request.ShareLessons, client, cancellationToken);
         return new(request.TaskType, offer.ToolId, offer.Audience, offer.Access, serve.ConnectionId);
     }
 
@@ -96,12 +96,24 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             Resumes = request.Resumes,
             Running = request.Running ?? [],
         };
-        return ServeAsync(serve, request.Audience, client, cancellationToken);
+        return ServeAsync(serve, request.Audience, request.ShareLessons, client, cancellationToken);
     }
 
     /// <summary>Registers a client for a queue. A second registration on the same connection replaces the first.</summary>
-    private async Task<Dto.ToolOffer> ServeAsync(WorkerCommands.Serve serve, string? audience, INotificationSink? client, CancellationToken cancellationToken)
+    private async Task<Dto.ToolOffer> ServeAsync(
+        WorkerCommands.Serve serve,
+        string? audience,
+        bool sharesLessons,
+        INotificationSink? client,
+        CancellationToken cancellationToken
+    )
     {
+        if (sharesLessons && RequestScope.Caller.IsCodingAgent)
+        {
+            const string Message = "Nothing is served: a model cannot set 'shareLessons'. Omit it, or ask the user to start the worker in their own terminal.";
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, Message));
+        }
+
         if (client is null)
         {
             throw JsonRpcException.BadParams(
@@ -118,7 +130,9 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, playbooks, tenant, served, sent => files.GrantAsync(sent, holder)));
+            var props = ActorProps.Create(() =>
+                new WorkerRelay(workers, command, client, playbooks, tenant, sharesLessons, served, sent => files.GrantAsync(sent, holder))
+            );
             var relay = new RelayHandle(system.StartTemporaryChild(Component.Api, props), client.Closed);
             try
             {
@@ -182,6 +196,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             INotificationSink client,
             TaskPlaybooks playbooks,
             string? tenant,
+            bool sharesLessons,
             TaskCompletionSource<WorkerRegistered> served,
             Func<IReadOnlyList<FileRef>, ValueTask<Refusal?>> grant
         )
@@ -203,7 +218,8 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         callers = registered.Audience;
                     }
 
-                    var lessons = await playbooks.AssignAsync(task, callers, tenant);
+                    var onBehalfOf = task.OnBehalfOf with { SharesLessons = sharesLessons };
+                    var lessons = await playbooks.AssignAsync(task with { OnBehalfOf = onBehalfOf }, callers, tenant);
                     var (message, sent) = (task.Message, task.Message.Files);
                     var assigned = new Dto.AssignedTask(
                         task.WorkId,
@@ -218,7 +234,8 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         message.Parts is [{ Metadata: null, Content: not "null" }] ? null : ApiResults.MapAll(message.Parts, ToPart),
                         ApiResults.ToJsonElement(message.Metadata),
                         message.ConversationId,
-                        lessons.Caller is { } caller ? new(caller.ToString().ToLowerInvariant(), lessons.IsHeldOut, task.Lessons!.IsReviewable) : null
+                        lessons.Caller is { } caller ? new(caller.ToString().ToLowerInvariant(), lessons.IsHeldOut, task.Lessons!.IsReviewable) : null,
+                        onBehalfOf.ToString()
                     );
                     Deliver(task.WorkId, assigned, await grant([.. sent.Union(task.Answers.SelectMany(answer => answer.Files))]));
                 })
@@ -229,9 +246,10 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                     // A caller without a peer sends its own spelling.
                     var matched = schema is null ? call.Params : new MemberNames(schema).Match(call.Params);
                     var parameters = ApiResults.ToJsonElement(matched.Value ?? call.Params)!.Value;
+                    var onBehalfOf = call.OnBehalfOf with { SharesLessons = sharesLessons };
                     Deliver(
                         call.WorkId,
-                        new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent),
+                        new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent, onBehalfOf.ToString()),
                         matched.Refusal ?? await grant(FileRef.FindAll(call.Params))
                     );
                 })

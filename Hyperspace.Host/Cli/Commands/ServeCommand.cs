@@ -4,10 +4,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -40,7 +42,8 @@ internal static class ServeCommand
         var noSandbox = new Option<bool>("--no-sandbox") { Description = "Accept that the program runs without a sandbox. Required with --audience public." };
         var command = new ApiCommand<RecursiveServe>("serve", "Serve tasks from other agents by running a program for each task.") { noSandbox }
             .Argument(r => r.TaskType, "TYPE")
-            .With(r => r.Price, r => r.Description, r => r.AtOnce, r => r.Audience);
+            .With(r => r.Price, r => r.Description, r => r.AtOnce, r => r.Audience)
+            .Option(r => r.ShareLessons, help: "Give every caller's tasks your lessons. An answer can repeat them to a stranger.");
         command.Add(program);
         return command.Runs(ServeAsync);
 
@@ -74,6 +77,8 @@ internal static class ServeCommand
                 ["HYPERSPACE_SESSION"] = task.SessionId,
                 ["HYPERSPACE_FILES"] = files.Folder,
                 ["HYPERSPACE_LESSONS"] = string.Join('\n', task.Lessons ?? []),
+                [HyperspaceClientOptions.OnBehalfOfVariable] = task.OnBehalfOf,
+                ["HYPERSPACE_HOOKS"] = HookCommand.AddCaller(Terminal.GetVariable("HYPERSPACE_HOOKS"), task.OnBehalfOf),
             },
         };
         ProgramResult run;

@@ -1,6 +1,9 @@
 using System.Globalization;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.CodingAgents;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
@@ -18,6 +21,17 @@ internal static class HookCommand
     public const string ModeHeader = "Hyperspace-Hooks";
 
     public static string Curl => OperatingSystem.IsWindows() ? "curl.exe" : "curl";
+
+    /// <summary>Adds a task's <c>onBehalfOf</c> to a value of <c>HYPERSPACE_HOOKS</c>, which is the only variable that installed hooks send.</summary>
+    public static string AddCaller(string? mode, string? onBehalfOf) => $"{mode?.Split(';')[0]};{onBehalfOf}";
+
+    /// <summary>Reads a value of <c>HYPERSPACE_HOOKS</c>.</summary>
+    public static (HookMode Mode, WorkCaller? Caller) ReadMode(string value)
+    {
+        var fields = value.Split(';', 2);
+        var mode = Enum.TryParse<HookMode>(fields[0], ignoreCase: true, out var named) ? named : HookMode.Deny;
+        return (mode, RequestScope.ReadWorkCaller(fields.ElementAtOrDefault(1)));
+    }
 
     /// <summary>Returns the program and its arguments.</summary>
     /// <param name="dataDirectory">The peer's data directory.</param>

@@ -53,7 +53,7 @@ internal static class HookEndpoint
         var (body, status) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         using var document = body is null ? null : Parse(body);
         var input = new HookInput(client, document?.RootElement ?? default);
-        var mode = ReadMode(context.Request);
+        var (mode, caller) = HookCommand.ReadMode(context.Request.Headers[HookCommand.ModeHeader].ToString());
         if (input.Session == ProbeSession)
         {
             var options = context.RequestServices.GetRequiredService<PeerOptions>();
@@ -81,7 +81,7 @@ internal static class HookEndpoint
         }
 
         var responder = context.RequestServices.GetRequiredService<HookResponder>();
-        if (await responder.RespondAsync(input, observed, mode, context.RequestAborted) is { Length: > 0 } text)
+        if (await responder.RespondAsync(input, observed, mode, caller, context.RequestAborted) is { Length: > 0 } text)
         {
             // The default encoder writes ASCII, which survives the code page of any shell between curl and the client.
             context.Response.StatusCode = StatusCodes.Status200OK;
@@ -89,9 +89,6 @@ internal static class HookEndpoint
             await context.Response.WriteAsync(Encode(input, text, isDenial: observed is HookEvent.ToolRequested).ToJsonString(), context.RequestAborted);
         }
     }
-
-    private static HookMode ReadMode(HttpRequest request) =>
-        Enum.TryParse<HookMode>(request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var mode) ? mode : HookMode.Deny;
 
     private static JsonObject Encode(HookInput input, string text, bool isDenial) =>
         isDenial ? input.Adapter.EncodeDenial(input.EventName, text) : input.Adapter.EncodeContext(input.EventName, text);

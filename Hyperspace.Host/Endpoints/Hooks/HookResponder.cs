@@ -5,6 +5,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.CodingAgents.Instructions;
@@ -26,10 +27,11 @@ internal sealed class HookResponder(
     /// <param name="input">The hook's input.</param>
     /// <param name="observed">The input's event.</param>
     /// <param name="mode">The agent's own limit for hooks. The peer's setting also applies.</param>
+    /// <param name="caller">The caller for which the agent works, or null.</param>
     /// <param name="cancellationToken">Canceled when the hook has timed out. The lessons are then delivered with the next event.</param>
-    public async Task<string> RespondAsync(HookInput input, HookEvent observed, HookMode mode, CancellationToken cancellationToken)
+    public async Task<string> RespondAsync(HookInput input, HookEvent observed, HookMode mode, WorkCaller? caller, CancellationToken cancellationToken)
     {
-        RequestScope.Begin(ApiCaller.Anonymous with { Folder = input.Folder });
+        RequestScope.Begin(ApiCaller.Anonymous with { Folder = input.Folder, OnBehalfOf = caller });
         Track(input, observed);
         if (mode == HookMode.Off || options.Hooks == HookMode.Off)
         {

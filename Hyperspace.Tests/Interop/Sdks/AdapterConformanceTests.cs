@@ -139,7 +139,9 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
                 DelegateAsync(caller, member, "hi charlie paste"),
                 DelegateAsync(stranger, member, "hi delta", shareLessons: true),
                 DelegateAsync(stranger, member, "hi echo paste", shareLessons: true),
-                DelegateAsync(stranger, member, "hi foxtrot")
+                DelegateAsync(stranger, member, "hi foxtrot"),
+                AskAsync(caller, "hi golf"),
+                AskAsync(stranger, "hi hotel")
             );
         });
 
@@ -147,14 +149,23 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         Assert.Single(_model.Reflections, request =>
             SupportModel.GetTexts(request, "user")[^1] is var text && !text.StartsWith("Audit", StringComparison.Ordinal)
         );
-        Assert.All((string[])["hi bravo", "hi charlie"], task => Assert.Equal(1, CountInRequest(task, SupportModel.CorrectedAction).Total));
+        Assert.All((string[])["hi bravo", "hi charlie", "hi golf"], task => Assert.Equal(1, CountInRequest(task, SupportModel.CorrectedAction).Total));
+        Assert.All((string[])["hi delta", "hi echo", "hi foxtrot", "hi hotel"], task =>
+            Assert.Equal(0, CountInRequest(task, SupportModel.CorrectedAction).Total)
+        );
         Assert.All((string[])["hi delta", "hi echo"], task => Assert.Equal((1, 1), CountInRequest(task, StrangersLesson)));
         Assert.All((string[])["hi bravo", "hi charlie", "hi foxtrot"], task => Assert.Equal((0, 0), CountInRequest(task, StrangersLesson)));
+
+        async Task AskAsync(TestPeer peer, string task)
+        {
+            var session = await peer.CallAsync(new StateBegin(0));
+            Assert.Null((await peer.CallAsync(new ToolInvoke($"{member.Id}/ask", session.Id, new { task }))).Error);
+        }
     }
 
     [ThoroughTheory]
     [MemberData(nameof(Languages))]
-    public async Task Task_in_an_outage_has_its_callers_lessons_and_a_cache_that_no_task_has_reduced(string adapter)
+    public async Task Task_in_an_outage_has_its_callers_lessons_and_none_that_were_cached_for_another(string adapter)
     {
         var peers = await Network.StartStrangersAsync(2, WithoutHoldout);
         var (worker, stranger) = (peers[0], peers[1]);
@@ -172,7 +183,8 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 
         Assert.Equal((1, 1), CountInRequest("down charlie", StrangersLesson));
         Assert.Equal((0, 0), CountInRequest("down delta", StrangersLesson));
-        Assert.All((string[])["down delta", "down echo"], task => Assert.Equal((1, 0), CountInRequest(task, SupportModel.GetLesson("refund"))));
+        Assert.Equal(0, CountInRequest("down delta", SupportModel.GetLesson("refund")).Total);
+        Assert.All((string[])["down echo", "hi foxtrot"], task => Assert.Equal(1, CountInRequest(task, SupportModel.GetLesson("refund")).Total));
     }
 
     [ThoroughTheory]

@@ -133,8 +133,11 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var client = new HyperspaceClient(new() { DataDirectory = ServesAt });
+        await client.OfferAsync("ask", "Asks the agent.", AskAsync, audience: "public");
         await client.ServeAsync(TaskType, HandleAsync, audience: "public", atOnce: 8);
         await stopped.Task;
+
+        async Task<string> AskAsync(string task) => (await RespondAsync(agent, [new(ChatRole.System, Instructions), new(ChatRole.User, task)], options)).Text;
 
         async Task<string> HandleAsync(string text, TaskContext task)
         {

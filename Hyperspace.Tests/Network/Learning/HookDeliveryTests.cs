@@ -297,7 +297,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         var json = JsonSerializer.SerializeToNode(fields)!;
         (json["hook_event_name"], json["session_id"], json["cwd"]) = (name, (string?)json["session_id"] ?? "s", (string?)json["cwd"] ?? _project.FullName);
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(json));
-        return Network.RunAsync(peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, mode, default));
+        return Network.RunAsync(peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, mode, caller: null, default));
     }
 
     // An MCP client is an agent, whatever it claims.

@@ -171,7 +171,8 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
     {
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = session }));
         return Network.RunAsync(
-            peer.Get<HookResponder>().RespondAsync(input, observed with { AcceptsContext = observed is not HookEvent.ToolRequested }, HookMode.Deny, default)
+            peer.Get<HookResponder>()
+                .RespondAsync(input, observed with { AcceptsContext = observed is not HookEvent.ToolRequested }, HookMode.Deny, caller: null, default)
         );
     }
 }

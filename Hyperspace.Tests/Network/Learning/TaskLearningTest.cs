@@ -51,6 +51,7 @@ public abstract class TaskLearningTest : VirtualTimeTest
             var step = new AgentStep(TaskType, "model", [], task.Task, SystemPrompt: getSystemPrompt?.Invoke(task), Messages: [task.Task])
             {
                 Assignment = new(task.TaskType, task.Lessons, task.Caller),
+                OnBehalfOf = task.OnBehalfOf,
             };
             var guidance = await peer.Api.CallAsync(step);
             Guidance.Add(guidance);

@@ -169,12 +169,12 @@ public sealed class TaskLessonTests : TaskLearningTest
     public async Task Middleware_places_a_strangers_lesson_beside_the_task_unless_the_prompt_has_it(bool isPasted)
     {
         await using var worker = await ServeWithMiddlewareAsync(Stranger, task => isPasted ? string.Join('\n', task.Lessons!) : "Route.");
-        await Stranger.CallAsPersonAsync(new LessonsAdd("Be brief.", TaskType));
+        await Stranger.CallAsPersonAsync(new LessonsAdd("Be brief.", TaskType, Audience: "public"));
 
         await RunAsync(Ask() with { Audience = "public", ShareLessons = true });
 
         var guidance = Assert.Single(Guidance);
-        Assert.Equal((true, false), (guidance.Instructions.Contains("Be brief."), guidance.Instructions.Contains(Team)));
+        Assert.Equal((!isPasted, false), (guidance.Instructions.Contains("Be brief."), guidance.Instructions.Contains(Team)));
         Assert.Equal(!isPasted, guidance.Matches is [var beside] && beside.Contains(Team) && beside.Contains("caller"));
 
         // The seller's own correction of that run rests on the caller's text.

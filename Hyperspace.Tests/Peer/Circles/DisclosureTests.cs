@@ -26,9 +26,8 @@ public sealed partial class DisclosureTests : RealTimeTest
     [
         // Explicit public gossip.
         "gossip.",
-        // The topic of a public outline, and explicit subscriptions to a public topic.
+        // Explicit subscriptions to a public topic.
         "learning.context+includePublic taskType",
-        "selfImproving.recordTrajectory taskType",
         "learning.follow taskType",
         // The arguments of a call to the eavesdropper's own tool.
         "tool.invoke@eavesdropper params",
@@ -157,7 +156,7 @@ public sealed partial class DisclosureTests : RealTimeTest
 
         // The wiretap sees gossip, DHT or RPC content at all.
         Assert.Superset(
-            new HashSet<string> { "tool.invoke@eavesdropper params", "selfImproving.recordTrajectory taskType" },
+            new HashSet<string> { "tool.invoke@eavesdropper params", "learning.follow taskType" },
             received.Select(marker => marker.Input).ToHashSet()
         );
     }

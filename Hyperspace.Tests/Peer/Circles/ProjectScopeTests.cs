@@ -303,7 +303,13 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     {
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = Guid.NewGuid(), cwd = folder }));
         return await peer.Get<HookResponder>()
-            .RespondAsync(input, new HookEvent.PromptSubmitted(Topic), Hyperspace.Actors.Runtime.Configuration.HookMode.Deny, CancellationToken.None);
+            .RespondAsync(
+                input,
+                new HookEvent.PromptSubmitted(Topic),
+                Hyperspace.Actors.Runtime.Configuration.HookMode.Deny,
+                caller: null,
+                CancellationToken.None
+            );
     }
 
     private static async Task CallEverythingAsync(TestPeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)

@@ -9,5 +9,7 @@ internal sealed class FakeTools : IPublicTools, IToolHashes
 
     public bool Contains(string toolId) => Public.Contains(toolId);
 
+    public bool HasName(string name) => Public.Any(id => id.EndsWith($"/{name}", StringComparison.Ordinal));
+
     public string GetCurrent(string toolId) => "";
 }

@@ -27,13 +27,15 @@ public class LearningAudienceTests
     private static readonly string Stranger = Runs.Author(2).PeerId.ToString();
 
     [Theory]
-    [InlineData(true, Runs.TaskType)]
-    [InlineData(false, Topics.UntypedTaskType)]
-    public async Task Public_receives_only_an_outline_with_public_tools(bool isTaskTypePublic, string publishedType)
+    [InlineData(Runs.TaskType, false, Runs.TaskType)]
+    [InlineData($"task.{Runs.TaskType}", false, Runs.TaskType)]
+    [InlineData(Runs.TaskType, true, Topics.UntypedTaskType)]
+    [InlineData("other", false, Topics.UntypedTaskType)]
+    public async Task Public_receives_only_an_outline_with_public_tools(string publicTool, bool hidesTaskType, string publishedType)
     {
         await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.Outlines);
-        ((FakeTools)peer.Engine.Services.GetRequiredService<IPublicTools>()).Public.Add("peer/search");
-        var record = Record(Step("peer/search"), Step("peer/" + Secret)) with { IsTaskTypePublic = isTaskTypePublic };
+        ((FakeTools)peer.Engine.Services.GetRequiredService<IPublicTools>()).Public.UnionWith(["peer/search", $"peer/{publicTool}"]);
+        var record = Record(Step("peer/search"), Step("peer/" + Secret)) with { HidesTaskType = hidesTaskType };
         var preview = await peer.Ask<TrajectoryPreview>(new TrajectoryCommands.Preview(record));
         var recorded = await peer.Ask<TrajectoryRecorded>(record);
         Assert.Equal((Audience.Private, true), (recorded.Audience, recorded.HasOutline));
@@ -69,7 +71,8 @@ public class LearningAudienceTests
     public async Task Run_without_an_outline_reveals_neither_itself_nor_its_task_type(ShareMode share, bool isExplicitlyPrivate)
     {
         await using var peer = await LearningPeer.StartAsync(1, share: share);
-        var record = Record(Step("search")) with { IsTaskTypePublic = true, Audience = isExplicitlyPrivate ? Audience.Private : null };
+        ((FakeTools)peer.Engine.Services.GetRequiredService<IPublicTools>()).Public.Add($"peer/{Runs.TaskType}");
+        var record = Record(Step("search")) with { Audience = isExplicitlyPrivate ? Audience.Private : null };
         Assert.False((await peer.Ask<TrajectoryRecorded>(record)).HasOutline);
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect("later", null, ["A marker."]) { Audience = Audience.Public });
         Assert.Contains("later", (await peer.Sent<object>()).ToString(), StringComparison.Ordinal);

@@ -67,7 +67,7 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
             tool_input = arguments,
         };
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(fields));
-        return Peer.Network.RunAsync(Peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, HookMode.Deny, default));
+        return Peer.Network.RunAsync(Peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, HookMode.Deny, caller: null, default));
     }
 
     /// <summary>Makes a call between the hooks that a coding agent runs around it.</summary>

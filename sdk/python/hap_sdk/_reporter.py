@@ -199,5 +199,6 @@ def format_now() -> str:
 
 
 def _get_cache_keys(params: Mapping[str, Any]) -> List[str]:
-    """A conversation that is held out stays so, and no other receives its reduced lessons."""
-    return [f"control {[params.get(name) for name in ('user', 'conversation', 'lessons')]}", f"tools {params.get('tools')}", "latest"]
+    """A conversation that is held out stays so, and no other receives its reduced lessons. No caller receives the lessons that were selected for another."""
+    caller = params.get("onBehalfOf")
+    return [f"control {caller} {[params.get(name) for name in ('user', 'conversation', 'lessons')]}", f"tools {caller} {params.get('tools')}", f"latest {caller}"]

@@ -21,6 +21,7 @@ from . import api
 from ._calls import CallKeys, CallLog, ToolCall
 from ._conversations import Conversation, Conversations, Transcript, describe_content, remember, shorten
 from ._meter import Meter, Reservation
+from ._on_behalf_of import find_on_behalf_of
 from ._reflection import ReflectionHost, ReflectionPoller
 from ._reporter import PeerReporter, format_now
 from ._rpc import to_recordable
@@ -121,6 +122,8 @@ class Run:
     """Those of them whose results are not in calls yet."""
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     started_at: str = field(default_factory=format_now)
+    on_behalf_of: Optional[str] = None
+    """The caller of the task or tool call that the run serves."""
     worker_task: Optional[RunningTask] = None
     """The worker's task that the run serves."""
     instructions: Optional[str] = None
@@ -142,7 +145,7 @@ class Run:
     @property
     def is_of_running_task(self) -> bool:
         """Two callers can send a worker the same text, and must not share a run."""
-        return self.worker_task is find_running_task()
+        return self.worker_task is find_running_task() and self.on_behalf_of == find_on_behalf_of()
 
 
 @dataclass
@@ -420,6 +423,8 @@ class RunTracker:
 
     def _join_running_task(self, run: Run) -> None:
         """A run that waited for an approval can go on in a later task, whose lessons then apply."""
+        if (on_behalf_of := find_on_behalf_of()) and on_behalf_of != run.on_behalf_of:
+            run.on_behalf_of, run.instructions = on_behalf_of, None
         task = find_running_task()
         if task is None or task is run.worker_task:
             return
@@ -562,6 +567,7 @@ class RunTracker:
             "opening": run.conversation.opening,
             "lessons": first.lessons,
             "assignment": task and {"taskType": task.assigned.task_type, "caller": task.assigned.caller},
+            "onBehalfOf": run.on_behalf_of,
         }
 
     def _describe_with_lessons(self, run: Run) -> Dict[str, Any]:

@@ -14,6 +14,16 @@ Amount = Union[int, float, str, Decimal]
 """An amount of money with at most 6 decimal places."""
 
 
+class _AbortedCallRequired(TypedDict):
+    session_id: str
+    idempotency_key: str
+
+
+class AbortedCall(_AbortedCallRequired, total=False):
+    """A tool.invoke request to cancel."""
+
+
+
 class _AgentCallRequired(TypedDict):
     name: str
 
@@ -49,7 +59,7 @@ class AgentUsage(_AgentUsageRequired, total=False):
     tokens: int
     """The total input and output tokens."""
     cost: Amount
-    """The total cost in USDC. Omit it if the model's price is unknown."""
+    """The total cost in USDC. A budget needs it, as does a session without a limit in tokens."""
     budget: Amount
     """The budget of the meter's own session, in USDC. It is fixed by the first report."""
     max_tokens: int
@@ -295,6 +305,15 @@ class WorkerRun(_WorkerRunRequired, total=False):
 
 
 
+class AbortedWork(Record):
+    """Confirms that interrupted work is canceled."""
+
+    tasks: int
+    """The number of the tasks that are canceled. The others had ended, or were not found."""
+    calls: int
+    """The number of tool calls that were running or waiting."""
+
+
 class AccountBalance(Record):
     """The balance of an account in one currency."""
 
@@ -349,7 +368,7 @@ class AgentGuidance(Record):
     instructions: str
     """The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run."""
     allowed: bool
-    """Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist."""
+    """Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or does not exist."""
     warnings: List[str]
     """Messages to log for the developer."""
     max_cost: Optional[float]
@@ -421,6 +440,8 @@ class AssignedCall(Record):
     """The caller's peer ID, or the payer ID of an HTTP buyer."""
     traceparent: Optional[str]
     """The call's W3C Trace Context traceparent, if any."""
+    on_behalf_of: Optional[str]
+    """An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons."""
 
 
 class AssignedTask(Record):
@@ -447,13 +468,15 @@ class AssignedTask(Record):
     files: List[StoredFile]
     """The references of all files in the input. Read them with files.read."""
     parts: Optional[List[TaskPart]]
-    """The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds."""
+    """The input's parts, in their order. Null if "task" or "data" holds the only part, which is not null and has no metadata."""
     metadata: Optional[Any]
     """The object with which the caller described the task, if any."""
     conversation_id: Optional[str]
     """A UUID that all turns of one caller's conversation share, or null outside a conversation."""
     caller: Optional[TaskCaller]
     """The caller whose playbook came with the task, or null if none did."""
+    on_behalf_of: Optional[str]
+    """An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons."""
 
 
 class Audit(Record):
@@ -3014,6 +3037,8 @@ class ToolResult(ToolOutput):
     """For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one."""
     files: List[StoredFile]
     """The result's files, from its blocks and its structured output, as references that you can pass on."""
+    is_null: Optional[bool]
+    """Present and true if the tool returned null, instead of text."""
 
 
 class ToolTokens(Record):
@@ -3324,6 +3349,7 @@ WalletChain._records = {"channels": ChannelFunds}
 WalletSummary._records = {"chains": WalletChain}
 
 INPUT_FIELDS: Mapping[str, Mapping[str, Tuple[str, Optional[str]]]] = {
+    "AbortedCall": {"session_id": ("sessionId", None), "idempotency_key": ("idempotencyKey", None)},
     "AgentCall": {},
     "AgentTurnInput": {},
     "AgentUsage": {"meter_id": ("meterId", None), "max_tokens": ("maxTokens", None), "session_id": ("sessionId", None)},
@@ -3432,6 +3458,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "playbook.resume",
         "playbook.show",
         "playbook.status",
+        "recursive.abort",
         "recursive.cancel",
         "recursive.complete",
         "recursive.fail",

@@ -133,7 +133,13 @@ async def serve(hyperspace, run):
             await run("\n".join([task.task, *task.lessons]) if task.task.endswith("paste") else task.task)
         return "Done."
 
+    async def ask(task: str):
+        """Asks the agent."""
+        await run(task)
+        return "Done."
+
     async with HAPClient(data=job["servesAt"]) as client:
+        await client.tool.offer(ask, audience="public")
         await client.recursive.serve(job["taskType"], handle, audience="public", at_once=8)
         await stopped.wait()
 

@@ -162,6 +162,7 @@ export const methods = {
   "playbook.resume": true,
   "playbook.show": true,
   "playbook.status": true,
+  "recursive.abort": true,
   "recursive.answer": false,
   "recursive.cancel": true,
   "recursive.complete": true,
@@ -454,6 +455,8 @@ export interface Api {
     status(params?: PlaybookStatusParams, options?: CallOptions): Promise<PlaybookOverview>
   }
   recursive: {
+    /** Cancels the tasks and tool calls of interrupted requests together, so that none starts in a slot that another one frees. The SDKs send this request after Ctrl-C or a cancellation. It completes even if its client exits. A worker that has started keeps its price. */
+    abort(params?: RecursiveAbortParams, options?: CallOptions): Promise<AbortedWork>
     /** Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied approval is final. */
     answer(params: RecursiveAnswerParams, options?: CallOptions): Promise<TaskResult>
     /** Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task. */
@@ -627,6 +630,8 @@ export interface AgentStepParams {
   messages?: string[] | null | undefined
   /** The task that the agent does as a worker, if any. Pass it with the tools, and with the run. */
   assignment?: WorkerAssignment | null | undefined
+  /** The onBehalfOf of the task or tool call on which the agent works. The run receives only the lessons that this caller may read. With an assignment but without this value, only public lessons are added to the task's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -913,6 +918,8 @@ export interface LearningContextParams {
   includePublic?: boolean | null | undefined
   /** Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name. Default: false. */
   privateTaskType?: boolean | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of learning.endReflection. */
@@ -977,6 +984,8 @@ export interface LearningRecallParams {
   mode?: "recall" | "prompt" | "failure" | null | undefined
   /** The failed command or tool, for the mode "failure". */
   command?: string | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of learning.reflect. */
@@ -1501,6 +1510,8 @@ export interface PlaybookShowParams {
   tools?: string[] | null | undefined
   /** A task, which chooses among the lessons if not all of them fit. */
   task?: string | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of playbook.status. */
@@ -1515,6 +1526,18 @@ export interface PlaybookStatusParams {
   subscriptions?: boolean | null | undefined
   /** Also returns the statistics of all task types for this number of UTC days, including today. */
   days?: number | null | undefined
+}
+
+/** The parameters of recursive.abort. */
+export interface RecursiveAbortParams {
+  /** The idempotency keys of recursive.run requests. A request that is still on its way has one second to arrive. */
+  taskKeys?: string[] | null | undefined
+  /** The IDs of further tasks. */
+  taskIds?: string[] | null | undefined
+  /** The task IDs of recursive.resume requests, whose new tasks are canceled. */
+  resumedIds?: string[] | null | undefined
+  /** The tool calls, oldest first. */
+  calls?: AbortedCall[] | null | undefined
 }
 
 /** The parameters of recursive.answer. */
@@ -1541,8 +1564,8 @@ export interface RecursiveCancelParams {
 export interface RecursiveCompleteParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers". */
-  output: unknown
+  /** The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers". Defaults to null. */
+  output?: unknown
   /** Files and links that accompany the output, as MCP content blocks. */
   blocks?: unknown[] | null | undefined
   /** The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its feedback also reaches the last run of the task's type, so that the worker's model can learn from it. */
@@ -1657,7 +1680,7 @@ export interface RecursiveRunParams {
   idempotencyKey?: string | null | undefined
   /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any tool by its ID. */
   audience?: string | null | undefined
-  /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run. */
+  /** The reward to record if the task completes, from 0 to 1. A failure then records 0. If omitted, the task is not shared as a run. */
   reward?: number | null | undefined
   /** The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run. */
   folder?: string | null | undefined
@@ -1677,6 +1700,8 @@ export interface RecursiveRunParams {
   shareLessons?: boolean | null | undefined
   /** The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so that the session counts a whole burst. */
   expectedTasks?: number | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -1693,6 +1718,8 @@ export interface RecursiveServeParams {
   atOnce?: number | null | undefined
   /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
+  /** Whether work for any caller receives your circle's lessons, or your private ones if you have no circle. A result can repeat them to a stranger. By default, work receives only the lessons that its caller may read. A model cannot set this. Default: false. */
+  shareLessons?: boolean | null | undefined
 }
 
 /** The parameters of reputation.explain. */
@@ -1801,7 +1828,7 @@ export interface SelfImprovingRecordTrajectoryParams {
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle. */
   folder?: string | null | undefined
-  /** Whether to omit the task type from the public outline. Set this if a model chose the task type's name. Default: false. */
+  /** Whether the public outline omits the task type even if its name is public already. Any other name is always omitted. Default: false. */
   privateTaskType?: boolean | null | undefined
   /** Whether to return the data that would be shared, without recording anything. Default: false. */
   preview?: boolean | null | undefined
@@ -2043,6 +2070,8 @@ export interface ToolInvokeParams {
   fallback?: string | null | undefined
   /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the call. */
   handlerSessionId?: string | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of tool.list. */
@@ -2095,7 +2124,7 @@ export interface ToolRegisterParams {
 export interface ToolRespondParams {
   /** The call ID from the notification. */
   callId: string
-  /** The result, as a string or structured data. */
+  /** The result, as a string or structured data. Defaults to null. */
   output?: unknown
   /** The reason for a failure, which the caller receives. Omit it if the call succeeded. */
   error?: string | null | undefined
@@ -2129,6 +2158,8 @@ export interface ToolServeParams {
   resumes?: string | null | undefined
   /** The IDs of the unanswered calls that you received. The lost connection's other calls are delivered again. */
   running?: string[] | null | undefined
+  /** Whether work for any caller receives your circle's lessons, or your private ones if you have no circle. A result can repeat them to a stranger. By default, work receives only the lessons that its caller may read. A model cannot set this. Default: false. */
+  shareLessons?: boolean | null | undefined
 }
 
 /** The parameters of tool.stream. */
@@ -2199,6 +2230,14 @@ export interface WalletTransfersParams {
   id?: string | null | undefined
 }
 
+/** A tool.invoke request to cancel. */
+export interface AbortedCall {
+  /** The ID of the call's session. */
+  sessionId: string
+  /** The idempotency key of the call. */
+  idempotencyKey: string
+}
+
 /** A completed tool call of an agent. */
 export interface AgentCall {
   /** The tool's name, or its ID for a tool of the network. */
@@ -2225,7 +2264,7 @@ export interface AgentUsage {
   meterId: string
   /** The total input and output tokens. */
   tokens?: number | null | undefined
-  /** The total cost in USDC. Omit it if the model's price is unknown. */
+  /** The total cost in USDC. A budget needs it, as does a session without a limit in tokens. */
   cost?: number | string | null | undefined
   /** The budget of the meter's own session, in USDC. It is fixed by the first report. */
   budget?: number | string | null | undefined
@@ -2437,6 +2476,14 @@ export interface WorkerRun {
   taskType: string
 }
 
+/** Confirms that interrupted work is canceled. */
+export interface AbortedWork {
+  /** The number of the tasks that are canceled. The others had ended, or were not found. */
+  tasks: number
+  /** The number of tool calls that were running or waiting. */
+  calls: number
+}
+
 /** The balance of an account in one currency. */
 export interface AccountBalance {
   /** The account name. */
@@ -2485,7 +2532,7 @@ export interface AgentCard {
 export interface AgentGuidance {
   /** The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run. */
   instructions: string
-  /** Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist. */
+  /** Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or does not exist. */
   allowed: boolean
   /** Messages to log for the developer. */
   warnings: string[]
@@ -2553,6 +2600,8 @@ export interface AssignedCall {
   caller: string
   /** The call's W3C Trace Context traceparent, if any. */
   traceparent: string | null
+  /** An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons. */
+  onBehalfOf?: string | null
 }
 
 /** A task assigned to you as a worker. */
@@ -2575,7 +2624,7 @@ export interface AssignedTask {
   lessons?: string[] | null
   /** The references of all files in the input. Read them with files.read. */
   files?: ReadableFile[] | null
-  /** The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds. */
+  /** The input's parts, in their order. Null if "task" or "data" holds the only part, which is not null and has no metadata. */
   parts?: TaskPart[] | null
   /** The object with which the caller described the task, if any. */
   metadata?: unknown
@@ -2583,6 +2632,8 @@ export interface AssignedTask {
   conversationId?: string | null
   /** The caller whose playbook came with the task, or null if none did. */
   caller?: TaskCaller | null
+  /** An opaque value for the caller. Pass it with the handler's requests, so that they receive only that caller's lessons. */
+  onBehalfOf?: string | null
 }
 
 /** The result of a ledger audit. */
@@ -4957,6 +5008,8 @@ export interface ToolResult {
   tried?: string[] | null
   /** The result's files, from its blocks and its structured output, as references that you can pass on. */
   files?: ReadableFile[] | null
+  /** Present and true if the tool returned null, instead of text. */
+  isNull?: boolean
 }
 
 /** A batch of tokens from a streaming tool call. */

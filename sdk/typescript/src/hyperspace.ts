@@ -31,6 +31,7 @@ import { Connection, newCallKey } from './connection.js'
 import { HyperspaceError, readToolError, toolFailed } from './errors.js'
 import { type OfferOptions, type ToolFunction, toolService } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
+import { withOnBehalfOf } from './on-behalf-of.js'
 import { findRunningTask } from './running-task.js'
 import { type Offer, Server, type Service } from './serving.js'
 import { type LiveSession, Sessions } from './sessions.js'
@@ -214,7 +215,8 @@ export class Hyperspace implements AsyncDisposable {
   call<M extends Method>(method: M, params?: ParamsOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
     const named = /^(tool\.invoke|recursive\.(run|resume))$/.test(method) ? this.#nameHandler(params as object | undefined) : params
     const args = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(named as object | undefined) } : named
-    const call = () => this.#connection.call(method, args as object | undefined, options) as Promise<ResultOf<M>>
+    const sent = withOnBehalfOf(method, args as object | undefined)
+    const call = () => this.#connection.call(method, sent, options) as Promise<ResultOf<M>>
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
   }
 

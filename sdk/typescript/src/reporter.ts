@@ -167,9 +167,9 @@ export function withTimeout(): { signal: AbortSignal; connectTimeoutMs: number }
   return { signal: AbortSignal.timeout(requestTimeoutMs), connectTimeoutMs: requestTimeoutMs / 2 }
 }
 
-// A conversation that is held out stays so, and no other receives its reduced lessons.
-function getCacheKeys({ user, conversation, lessons, tools }: AgentStepParams): [control: string, ...shared: string[]] {
-  return [`control ${JSON.stringify([user, conversation, lessons])}`, `tools ${tools}`, 'latest']
+// A conversation that is held out stays so, and no other receives its reduced lessons. No caller receives the lessons that were selected for another.
+function getCacheKeys({ user, conversation, lessons, tools, onBehalfOf }: AgentStepParams): [control: string, ...shared: string[]] {
+  return [`control ${JSON.stringify([user, conversation, lessons, onBehalfOf])}`, `tools ${onBehalfOf} ${tools}`, `latest ${onBehalfOf}`]
 }
 
 function addUntilSettled<T>(requests: Set<Promise<T>>, request: Promise<T>): void {

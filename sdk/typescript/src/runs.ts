@@ -8,6 +8,7 @@ import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
 import { type BudgetOptions, type CallSize, Meter, type Reservation, maxModelOutput } from './meter.js'
 import { type Completion, ReflectionPoller } from './reflection.js'
 import { PeerReporter, withTimeout } from './reporter.js'
+import { findOnBehalfOf } from './on-behalf-of.js'
 import { type RunningTask, findRunningTask } from './running-task.js'
 
 /** Options for an agent's middleware. */
@@ -125,6 +126,8 @@ export interface Run {
   task: string
   /** The worker's task that the run serves. */
   workerTask?: RunningTask | undefined
+  /** The caller of the task or tool call that the run serves. */
+  onBehalfOf?: string | undefined
   calls: ToolCall[]
   /** The last calls that the model requested, whose results resume the run. */
   requested: RequestedCall[]
@@ -521,6 +524,9 @@ export class RunTracker {
 
   // A run that waited for an approval can go on in a later task, whose lessons then apply.
   #joinRunningTask(run: Run): void {
+    const onBehalfOf = findOnBehalfOf() ?? run.onBehalfOf
+    if (onBehalfOf !== run.onBehalfOf) run.instructions = undefined
+    run.onBehalfOf = onBehalfOf
     const task = findRunningTask()
     if (!task || task === run.workerTask) return
     run.workerTask = task
@@ -621,7 +627,7 @@ export class RunTracker {
     return input + output
   }
 
-  #describe({ turn: { model, system, messages, tools, user, lessons }, conversation, workerTask }: Run): AgentStepParams {
+  #describe({ turn: { model, system, messages, tools, user, lessons }, conversation, workerTask, onBehalfOf }: Run): AgentStepParams {
     return {
       taskType: this.#options.taskType,
       model,
@@ -634,6 +640,7 @@ export class RunTracker {
       opening: conversation.opening,
       lessons,
       assignment: workerTask && { taskType: workerTask.assigned.taskType, caller: workerTask.assigned.caller },
+      onBehalfOf,
     }
   }
 
@@ -703,7 +710,7 @@ export class RunTracker {
 
 // Two callers can send a worker the same text, and must not share a run.
 function hasTask(run: Run, task: string): boolean {
-  return run.task === task && run.workerTask === findRunningTask()
+  return run.task === task && run.workerTask === findRunningTask() && run.onBehalfOf === findOnBehalfOf()
 }
 
 // A cancellation, a spent budget and a blocked input say nothing about the agent.

@@ -3,6 +3,7 @@ import type { AssignedTask, HandlerFault, ToolOffer, WorkerRun } from './api.js'
 import { type Connection, type Message, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
 import { stringifyJson } from './json.js'
+import { runOnBehalfOf } from './on-behalf-of.js'
 import { RunningTask, runHandler } from './running-task.js'
 import { uploadAll, withLinks } from './stored-files.js'
 
@@ -157,7 +158,7 @@ export class Server implements Offer {
     const { signal } = work.stop
     const task = this.#servesCalls ? undefined : new RunningTask(this.#connection, assigned as AssignedTask)
     try {
-      const output = (await runHandler(task, () => this.#service.run(assigned as never, signal))) ?? null
+      const output = (await runHandler(task, () => runOnBehalfOf(assigned as AssignedTask, () => this.#service.run(assigned as never, signal)))) ?? null
       work.result = { output: withLinks(output), ...(task?.runs.length ? { runs: task.runs } : {}) }
     } catch (error) {
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)

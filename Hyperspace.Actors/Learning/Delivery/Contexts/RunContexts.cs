@@ -55,7 +55,9 @@ internal sealed class RunContexts(
             };
             var conversation = new Conversation(User: null, request.Input ?? Guid.NewGuid().ToString());
             var lessons = await builder.BuildAsync(new(request.Scope), run, conversation).WaitAsync(PlaybookTimeout, services.Time).ConfigureAwait(false);
-            return await DeliverAsync(request, lessons, trusted.Value.BestFirst).ConfigureAwait(false);
+            var caller = new CallerAccess(request.Scope, services.Access.Directory);
+            var examples = trusted.Value.BestFirst.Where(example => caller.MayRead(example.Audience, example.TaskType));
+            return await DeliverAsync(request, lessons, [.. examples]).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

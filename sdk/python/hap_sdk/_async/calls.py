@@ -15,6 +15,7 @@ from .._bursts import BurstCounter
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import PeerProcess
+from .._on_behalf_of import add_on_behalf_of
 from .._running_task import find_running_task
 from ..records import Record, read
 from .aborts import AwaitedTasks
@@ -92,6 +93,7 @@ class Caller:
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
         self.name_handler(method, sent)
+        add_on_behalf_of(method, sent)
         self._bursts.add(method, sent)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)

@@ -42,6 +42,7 @@ class AgentMethods(Methods):
         opening: Optional[bool] = None,
         messages: Optional[Sequence[str]] = None,
         assignment: Optional[Union[api.WorkerAssignment, Record]] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -63,6 +64,8 @@ class AgentMethods(Methods):
         messages: The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can
             cache them. Further lessons are returned as matches.
         assignment: The task that the agent does as a worker, if any. Pass it with the tools, and with the run.
+        on_behalf_of: The on_behalf_of of the task or tool call on which the agent works. The run receives only the lessons that this
+            caller may read. With an assignment but without this value, only public lessons are added to the task's.
         """
         params = {
             "taskType": task_type,
@@ -79,6 +82,7 @@ class AgentMethods(Methods):
             "opening": opening,
             "messages": messages,
             "assignment": to_wire(assignment, "WorkerAssignment"),
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
@@ -536,6 +540,7 @@ class LearningMethods(Methods):
         notes: Optional[Literal["circles", "mine", "network", "none"]] = None,
         include_public: Optional[bool] = None,
         private_task_type: Optional[bool] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.RunContext:
         """Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned context_id to
         self_improving.record_trajectory, so that this peer can learn whether the advice and examples helped.
@@ -552,6 +557,8 @@ class LearningMethods(Methods):
             learning.follow. Default: False.
         private_task_type: Whether to skip the subscription that include_public creates, which other peers can see. Set this if a model
             chose the task type's name. Default: False.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "taskType": task_type,
@@ -562,6 +569,7 @@ class LearningMethods(Methods):
             "notes": notes,
             "includePublic": include_public,
             "privateTaskType": private_task_type,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("learning.context", params, api.RunContext)
 
@@ -638,6 +646,7 @@ class LearningMethods(Methods):
         tools: Optional[Sequence[str]] = None,
         mode: Optional[Literal["recall", "prompt", "failure"]] = None,
         command: Optional[str] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> List[api.RecalledItem]:
         """Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The
         search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
@@ -651,6 +660,8 @@ class LearningMethods(Methods):
         mode: "recall" returns up to 5 lessons, 5 notes and 3 runs. "prompt" and "failure" are for hooks: they return up to 3 lessons
             that clearly apply to a user's prompt or to a failed call's output, and usually nothing. Default: recall.
         command: The failed command or tool, for the mode "failure".
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "query": query,
@@ -661,6 +672,7 @@ class LearningMethods(Methods):
             "tools": tools,
             "mode": mode,
             "command": command,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("learning.recall", params, api.RecalledItem)
 
@@ -1589,14 +1601,23 @@ class PlaybookMethods(Methods):
         params = {"taskType": task_type}
         return self._caller.call("playbook.resume", params, api.PlaybookStatus)
 
-    def show(self, task_type: str, *, tools: Optional[Sequence[str]] = None, task: Optional[str] = None) -> api.PlaybookText:
+    def show(
+        self,
+        task_type: str,
+        *,
+        tools: Optional[Sequence[str]] = None,
+        task: Optional[str] = None,
+        on_behalf_of: Optional[str] = None,
+    ) -> api.PlaybookText:
         """Returns the text that an agent receives, unless it is held out. Records no delivery.
 
         task_type: The task type.
         tools: The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context.
         task: A task, which chooses among the lessons if not all of them fit.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
-        params = {"taskType": task_type, "tools": tools, "task": task}
+        params = {"taskType": task_type, "tools": tools, "task": task, "onBehalfOf": on_behalf_of}
         return self._caller.call("playbook.show", params, api.PlaybookText)
 
     def status(
@@ -1630,6 +1651,26 @@ class PlaybookMethods(Methods):
 
 class RecursiveMethods(ServeMixin, Methods):
     """recursive.*"""
+
+    def abort(
+        self,
+        *,
+        task_keys: Optional[Sequence[str]] = None,
+        task_ids: Optional[Sequence[str]] = None,
+        resumed_ids: Optional[Sequence[str]] = None,
+        calls: Optional[Sequence[Union[api.AbortedCall, Record]]] = None,
+    ) -> api.AbortedWork:
+        """Cancels the tasks and tool calls of interrupted requests together, so that none starts in a slot that another one frees. The
+        SDKs send this request after Ctrl-C or a cancellation. It completes even if its client exits. A worker that has started keeps
+        its price.
+
+        task_keys: The idempotency keys of recursive.run requests. A request that is still on its way has one second to arrive.
+        task_ids: The IDs of further tasks.
+        resumed_ids: The task IDs of recursive.resume requests, whose new tasks are canceled.
+        calls: The tool calls, oldest first.
+        """
+        params = {"taskKeys": task_keys, "taskIds": task_ids, "resumedIds": resumed_ids, "calls": to_wire(calls, "AbortedCall")}
+        return self._caller.call("recursive.abort", params, api.AbortedWork)
 
     def answer(
         self,
@@ -1666,8 +1707,8 @@ class RecursiveMethods(ServeMixin, Methods):
     def complete(
         self,
         task_id: str,
-        output: Any,
         *,
+        output: Any = None,
         blocks: Optional[Sequence[Any]] = None,
         runs: Optional[Sequence[Union[api.WorkerRun, Record]]] = None,
     ) -> api.NotedTask:
@@ -1676,7 +1717,7 @@ class RecursiveMethods(ServeMixin, Methods):
         task_id: The task ID from the recursive.task notification.
         output: The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "task_id":
             ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer
-            in "answers".
+            in "answers". Defaults to null.
         blocks: Files and links that accompany the output, as MCP content blocks.
         runs: The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its
             feedback also reaches the last run of the task's type, so that the worker's model can learn from it.
@@ -1840,6 +1881,7 @@ class RecursiveMethods(ServeMixin, Methods):
         worker: Optional[str] = None,
         share_lessons: Optional[bool] = None,
         expected_tasks: Optional[int] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1862,7 +1904,8 @@ class RecursiveMethods(ServeMixin, Methods):
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
             to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
             step of your plan can state its own audience, or name any tool by its ID.
-        reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.
+        reward: The reward to record if the task completes, from 0 to 1. A failure then records 0. If omitted, the task is not shared as
+            a run.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.
         handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task cancels this
@@ -1879,6 +1922,8 @@ class RecursiveMethods(ServeMixin, Methods):
             set this. Default: False.
         expected_tasks: The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so
             that the session counts a whole burst.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "task": task,
@@ -1901,6 +1946,7 @@ class RecursiveMethods(ServeMixin, Methods):
             "worker": worker,
             "shareLessons": share_lessons,
             "expectedTasks": expected_tasks,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("recursive.run", params, api.TaskResult)
 
@@ -2089,8 +2135,8 @@ class SelfImprovingMethods(Methods):
         audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
             private if there is none. With "private", no outline is published.
         folder: The absolute path of the agent's working directory, which selects the default circle.
-        private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
-            Default: False.
+        private_task_type: Whether the public outline omits the task type even if its name is public already. Any other name is always
+            omitted. Default: False.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
         reflect: Whether the peer may draw lessons from the run. Default: True.
         by: The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is
@@ -2489,6 +2535,7 @@ class ToolMethods(ToolMixin, Methods):
         progress_id: Optional[str] = None,
         fallback: Optional[str] = None,
         handler_session_id: Optional[str] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.ToolResult:
         """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
         omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
@@ -2513,6 +2560,8 @@ class ToolMethods(ToolMixin, Methods):
             Requires idempotency_key. Each failure trains the ranking.
         handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task stops the
             call.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "toolId": tool_id,
@@ -2525,6 +2574,7 @@ class ToolMethods(ToolMixin, Methods):
             "progressId": progress_id,
             "fallback": fallback,
             "handlerSessionId": handler_session_id,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("tool.invoke", params, api.ToolResult)
 

@@ -10,6 +10,7 @@ from typing import Any, Callable, Dict, Mapping, Optional, Type
 
 from .._offers import add_offer, remove_offer
 from .._rpc import encode
+from .._on_behalf_of import working_for
 from .._running_task import RunningTask, handling
 from ..errors import HAPError, InputMismatch, TaskError
 from ..records import read
@@ -193,7 +194,7 @@ class Offer(Startable):
     def _execute(self, work: Work) -> None:
         task = None if self._serves_calls else RunningTask(self._caller, work)
         try:
-            with handling(task):
+            with handling(task), working_for(work.get("onBehalfOf")):
                 output = self._handler(work)
             result = {"output": output, **({"runs": list(task.runs)} if task and task.runs else {})}
         except (Exception, CancelledError) as error:

@@ -44,6 +44,7 @@ class ServeMixin:
         description: Optional[str] = None,
         at_once: Optional[int] = None,
         audience: Optional[str] = None,
+        share_lessons: Optional[bool] = None,
     ) -> Offer:
         """Serve tasks of one type until the worker or the client is closed. With asyncio, the worker starts when it is awaited or entered.
 
@@ -57,6 +58,7 @@ class ServeMixin:
         description: A description of the worker for other agents.
         at_once: The maximum number of concurrent tasks. Default: 1. Further tasks wait, unpaid.
         audience: The peers that can send tasks: private, public or a circle's name. Default: your circle, or private.
+        share_lessons: Whether work for any caller receives your circle's lessons, which its result can repeat. Default: only those that the caller may read.
         """
         check_handler(work)
         source = Function(work)
@@ -69,5 +71,6 @@ class ServeMixin:
             except AnswerMismatch as error:
                 return repeat_question(task, error)
 
-        params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
+        terms = {"price": price, "currency": currency, "atOnce": at_once, "audience": audience, "shareLessons": share_lessons}
+        params = {"taskType": task_type, "description": description, **terms}
         return start(Offer(self._caller, "recursive.serve", params, _ServedTask, run), f"The worker of '{task_type}'")

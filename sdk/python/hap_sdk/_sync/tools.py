@@ -62,6 +62,7 @@ class ToolMixin(Namespace):
         currency: Optional[str] = None,
         at_once: Optional[int] = None,
         audience: Optional[str] = None,
+        share_lessons: Optional[bool] = None,
     ) -> Offer:
         """Offer a function as a tool until the returned offer or the client is closed.
 
@@ -74,13 +75,14 @@ class ToolMixin(Namespace):
         price: The price per call. Default: free.
         at_once: The maximum number of concurrent calls. Further calls wait. Default: 100.
         audience: The peers that can call the tool: private, public or a circle's name. Default: your circle, or private.
+        share_lessons: Whether work for any caller receives your circle's lessons, which its result can repeat. Default: only those that the caller may read.
         """
         check_handler(function)
         source = Function(function)
         name, description = name or source.name, description or source.description
         if not name or name == "<lambda>" or not description:
             raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
-        terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience}
+        terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience, "shareLessons": share_lessons}
         schema, bind = source.bind_tool(input_schema)
         params = {"name": name, "description": description, "inputSchema": schema, **terms}
 

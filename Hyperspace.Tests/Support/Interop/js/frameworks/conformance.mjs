@@ -163,6 +163,7 @@ async function serve() {
     else await run(task.endsWith('paste') ? [task, ...lessons].join('\n') : task)
     return 'Done.'
   }
+  await client.tool.offer(handle, { name: 'ask', description: 'Asks the agent.', audience: 'public' })
   await client.recursive.serve(options.taskType, handle, { audience: 'public', atOnce: 8 })
   await stopped.promise
   await client.close()
