@@ -5,6 +5,13 @@ namespace Hyperspace.Contracts;
 /// <param name="Message">A message that describes the failure and how to resolve it.</param>
 public sealed record Refusal(string Code, string Message)
 {
+    /// <summary>The message, escaped with <see cref="TerminalText"/>, because it can quote another peer and programs print it.</summary>
+    public string Message
+    {
+        get;
+        init => field = TerminalText.Escape(value);
+    } = TerminalText.Escape(Message);
+
     /// <summary>
     /// Machine-readable details as a JSON object. In a JSON-RPC error, these properties are added to the error's <c>data</c> object, next to <c>code</c>.
     /// </summary>

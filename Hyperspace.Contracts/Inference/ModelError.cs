@@ -6,6 +6,13 @@ namespace Hyperspace.Contracts.Inference;
 /// <param name="Message">The reason and the remedy. It never contains the backend's URL or key.</param>
 public sealed record ModelError(int Status, string Code, string Message)
 {
+    /// <inheritdoc cref="Refusal.Message"/>
+    public string Message
+    {
+        get;
+        init => field = TerminalText.Escape(value);
+    } = TerminalText.Escape(Message);
+
     /// <summary>The code of a prompt that does not fit the model's context. OpenAI clients compact their history when they receive it.</summary>
     public const string ContextLengthExceeded = "context_length_exceeded";
 

@@ -491,6 +491,13 @@ public sealed record DiscoveryTier(string Name, int Found, TimeSpan Duration);
 /// <param name="Receipt">The payee's receipt, or null if nothing was paid.</param>
 public sealed record InvocationResult(bool Ok, string Content, string? Structured, string? Error, TimeSpan Duration, Amount Cost, PaymentReceipt? Receipt)
 {
+    /// <summary>The tool's error, escaped like a <see cref="Refusal.Message"/>, or null if the call succeeded.</summary>
+    public string? Error
+    {
+        get;
+        init => field = value is null ? null : TerminalText.Escape(value);
+    } = Error is null ? null : TerminalText.Escape(Error);
+
     /// <summary>The result as MCP content blocks. Empty if <see cref="Content"/> holds the entire result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 

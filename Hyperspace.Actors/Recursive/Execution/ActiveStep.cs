@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Execution;
@@ -10,7 +11,12 @@ internal sealed record ActiveStep
 
     public ImmutableHashSet<ToolId> Declined { get; init; } = [];
 
-    public string? Progress { get; init; }
+    /// <summary>The worker's progress, or the reason to wait, as one escaped line. It can quote another peer, and the SDKs log it.</summary>
+    public string? Progress
+    {
+        get;
+        init => field = value is null ? null : TerminalText.EscapeLine(value);
+    }
 
     /// <summary>Whether <see cref="Progress"/> is a reason to wait that may need the user.</summary>
     public bool IsBlocked { get; init; }

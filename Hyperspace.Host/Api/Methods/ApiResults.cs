@@ -140,7 +140,10 @@ internal static class ApiResults
     public static Dto.ToolResult From(InvocationResult result, string parameters) =>
         new(
             result.Ok,
-            result.Content,
+            // The SDKs put a failed call's content into their exception.
+            result.Ok
+                ? result.Content
+                : TerminalText.Escape(result.Content),
             ToJsonElement(result.Structured),
             MapAll(result.Blocks, block => JsonSerializer.SerializeToElement(ContentBlocks.ToJson(block))),
             result.TruncationNote is not null,

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Reflection;
-using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -17,8 +17,6 @@ internal static class Print
     private const int MaxExcerptLength = 120;
     private const int MinWidth = 40;
     private const int DefaultWidth = 80;
-    private const int ZeroWidthNonJoiner = 0x200C;
-    private const int ZeroWidthJoiner = 0x200D;
 
     /// <summary>A line width that is large enough to be effectively unlimited.</summary>
     public const int UnlimitedWidth = 100_000;
@@ -103,51 +101,14 @@ internal static class Print
     /// <summary>Prints untrusted data or shell commands like <see cref="Lines"/>, but adds no line breaks.</summary>
     public static void Verbatim(string text) => Terminal.Out.WriteLine(Terminal.IsOutputRedirected ? text : EscapeLines(text));
 
-    /// <summary>Escapes each line of untrusted text with <see cref="EscapeLine"/>, preserving line breaks and tabs.</summary>
-    internal static string EscapeLines(string text)
-    {
-        var lines = text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n');
-        return string.Join('\n', lines.Select(EscapeBetweenTabs));
-
-        static string EscapeBetweenTabs(string line) => string.Join('\t', line.Split('\t').Select(EscapeLine));
-    }
+    /// <inheritdoc cref="TerminalText.Escape(string)"/>
+    internal static string EscapeLines(string text) => TerminalText.Escape(text);
 
     /// <summary>Escapes untrusted text like <see cref="EscapeLines"/>. Later lines are indented, so that they cannot imitate the command's own lines.</summary>
     internal static string EscapeIndented(string text) => EscapeLines(text).Replace("\n", "\n  ", StringComparison.Ordinal);
 
-    /// <summary>
-    /// Escapes untrusted text so that it stays on one line and cannot control the terminal. Line breaks, other control characters, invisible characters and
-    /// bidirectional overrides become escape sequences. Zero-width joiners are preserved, because some writing systems need them. Users can pass <c>--json</c>
-    /// to get the exact text.
-    /// </summary>
-    internal static string EscapeLine(string text)
-    {
-        var line = new StringBuilder(text.Length);
-        foreach (var rune in text.EnumerateRunes())
-        {
-            line.Append(Escape(rune));
-        }
-
-        return line.ToString();
-    }
-
-    private static string Escape(Rune rune) =>
-        rune.Value switch
-        {
-            '\n' => @"\n",
-            '\r' => @"\r",
-            '\t' => @"\t",
-            ZeroWidthNonJoiner or ZeroWidthJoiner => rune.ToString(),
-            _ when IsInvisible(rune) => rune.IsBmp ? $@"\u{rune.Value:x4}" : $@"\U{rune.Value:x8}",
-            _ => rune.ToString(),
-        };
-
-    private static bool IsInvisible(Rune rune) =>
-        Rune.GetUnicodeCategory(rune)
-            is UnicodeCategory.Control
-                or UnicodeCategory.Format
-                or UnicodeCategory.LineSeparator
-                or UnicodeCategory.ParagraphSeparator;
+    /// <inheritdoc cref="TerminalText.EscapeLine"/>
+    internal static string EscapeLine(string text) => TerminalText.EscapeLine(text);
 
     /// <summary>Shortens text to an excerpt.</summary>
     internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : $"{Truncation.GetPrefix(text, MaxExcerptLength - 1)}…";
