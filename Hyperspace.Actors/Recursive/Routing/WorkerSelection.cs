@@ -136,7 +136,10 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
                 Track = worker.IsTrusted ? null : worker.Track,
                 IsUntried = !worker.HasFailedStep,
                 IsExpensive = IsExpensive(worker),
+                AwaitsRating = worker.IsUnrated && all.Exists(rival => rival.Price > worker.Price && IsPassedOver(rival)),
             };
+
+        bool IsPassedOver(WorkerRecord rival) => rival is { Delivers: true, HasLeft: false } && !best.Contains(rival) && !IsMostlyWrong(rival);
 
         bool IsExpensive(WorkerRecord worker) => worker.IsTrusted ? IsOverpriced(worker, usualPrice) : IsUndercut(worker, prices.FirstOrDefault(), lowestPrice);
     }

@@ -383,7 +383,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
 
         // An instant wrong answer must not earn more steps before anybody can rate it.
         var window = GetWindow(state);
-        var awaitsRivals = window.FirstRoundEndsAt is { } end && !IsDue(end, now) && line.Providers.Exists(IsInFirstRound);
+        var awaitsRivals = window.FirstRoundEndsAt is { } end && !IsDue(end, now) && (candidate.AwaitsRating || line.Providers.Exists(IsInFirstRound));
         var hasJustClosed = selected.Window > 0 && now < window.ClosedUntil;
         return awaitsRivals || hasJustClosed ? 0 : window.GetRoom(line.Terms.Depth, now);
 

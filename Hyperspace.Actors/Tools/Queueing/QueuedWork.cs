@@ -33,6 +33,9 @@ internal record QueueCandidate(SlotTarget Target, Preference Preference = Prefer
     /// <summary>The record by which a stranger was selected, or null if no <see cref="WorkerWindow"/> limits the provider.</summary>
     public TrackRecord? Track { get; init; }
 
+    /// <summary>Whether an unrated stranger's price keeps a rival from the first round, so that no rival's answer gives the buyer time to rate it.</summary>
+    public bool AwaitsRating { get; init; }
+
     /// <summary>Whether the provider is a selected worker that has not failed the work yet.</summary>
     public bool IsUntried { get; init; }
 }
