@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -24,6 +25,9 @@ internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset
 
     /// <summary>The journals that a restore replaced in the peer's existing directory. Empty if the whole backup was restored.</summary>
     internal IReadOnlyList<string> ReplacedJournals { get; init; } = [];
+
+    /// <summary>The IDs of the open tasks that a restore canceled.</summary>
+    internal IReadOnlyList<string> CanceledTasks { get; init; } = [];
 }
 
 /// <summary>
@@ -111,7 +115,7 @@ internal static class Backup
         }
     }
 
-    /// <summary>Restores a backup into a data directory.</summary>
+    /// <summary>Restores a backup into a data directory, and cancels its open tasks.</summary>
     /// <param name="archive">The stream to read the archive from. The stream must be seekable.</param>
     /// <param name="dataDirectory">The target directory, which must be empty, not exist, or be the same peer's and have an unusable journal.</param>
     /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is written.</param>
@@ -146,10 +150,11 @@ internal static class Backup
             }
 
             DataVersionCheck.ThrowIfUnusable(target.StagingFolder, "The backup");
+            var canceled = CancelOpenTasks(Path.Combine(target.StagingFolder, RestoredTasks.JournalName));
             target.Commit();
-            return manifest;
+            return manifest with { CanceledTasks = canceled };
         }
-        catch (Exception e) when (e is InvalidDataException or JsonException)
+        catch (Exception e) when (e is InvalidDataException or JsonException or SqliteException)
         {
             throw new CommandException($"Invalid backup archive: {e.Message} Copy the file again, or use another backup.");
         }
@@ -183,6 +188,10 @@ internal static class Backup
             try
             {
                 await ExtractAsync(RequireEntry(zip, file.Name), copy, cancellationToken);
+                if (file.Name == RestoredTasks.JournalName)
+                {
+                    manifest = manifest with { CanceledTasks = CancelOpenTasks(copy) };
+                }
             }
             catch
             {
@@ -198,6 +207,10 @@ internal static class Backup
             ReplacedJournals = [.. damaged.Select(file => file.Name)],
         };
     }
+
+    // A peer that has never started has no journal.
+    private static List<string> CancelOpenTasks(string journal) =>
+        File.Exists(journal) ? [.. RestoredTasks.Cancel(journal, RealTime.Clock.GetUtcNow()).Select(task => task.Value)] : [];
 
     // An emptied database is left out, because its snapshot would look intact.
     private static IEnumerable<(string Name, bool IsSqlite)> ListExistingFiles(string dataDirectory, IReadOnlyList<DataFile> files) =>

@@ -107,7 +107,7 @@ internal static class BackupCommands
                 }
 
                 await cli.ReportAsync(
-                    new Archive(manifest.PeerId, manifest.CreatedAt, source),
+                    new Restored(manifest.PeerId, manifest.CreatedAt, source, manifest.CanceledTasks),
                     manifest.ReplacedJournals.Count > 0
                         ? $"Restored {string.Join(" and ", manifest.ReplacedJournals)} from the backup made at {manifest.CreatedAt:u}. "
                             + "All other data is unchanged. Repeat any later change to tokens, tools and trusted or blocked peers."
@@ -115,7 +115,8 @@ internal static class BackupCommands
                             + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
                             + "The settings are those of the backup. Review them with 'hyperspace config get'. "
                             + "Newer records return from your circles, but newer private lessons and notes do not. "
-                            + "To keep them, copy records.db* from the peer's previous directory before you start."
+                            + "To keep them, copy records.db* from the peer's previous directory before you start.",
+                    DescribeCanceled(manifest.CanceledTasks)
                 );
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -124,6 +125,12 @@ internal static class BackupCommands
             }
         });
     }
+
+    private static string? DescribeCanceled(IReadOnlyList<string> tasks) =>
+        tasks.Count == 0
+            ? null
+            : "Canceled the backup's open tasks, because they may have finished since. To run and pay the rest of one, start the peer and run "
+                + $"'hyperspace task resume TASK_ID':\n{string.Join('\n', tasks)}";
 
     /// <summary>Copies standard input to a temporary file, because a ZIP archive is read from its end and needs a seekable stream.</summary>
     private static async Task<Stream> BufferStandardInputAsync(CancellationToken cancellationToken)
@@ -145,4 +152,6 @@ internal static class BackupCommands
     }
 
     private sealed record Archive(string PeerId, DateTimeOffset CreatedAt, string File);
+
+    private sealed record Restored(string PeerId, DateTimeOffset CreatedAt, string File, IReadOnlyList<string> CanceledTasks);
 }

@@ -176,6 +176,10 @@ internal static partial class AgentProtocolEndpoint
     // By default, a disconnect cancels the run of an Agent Protocol client, but not that of a LangGraph client.
     private static bool CancelsStartedRun(ProtocolCall call) => call.Body.FindString("on_disconnect") is { } mode ? mode == "cancel" : !IsLangGraphClient(call);
 
+    // A stopping peer closes the connections itself, and continues their runs after its restart.
+    private static bool HasClientLeft(ProtocolCall call) =>
+        call.Aborted.IsCancellationRequested && !call.Get<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested;
+
     private static Task<JsonNode?> GetCheckpointAsync(ProtocolCall call, string? id) =>
         call.Get<ProtocolThreads>().GetCheckpointAsync(call.ThreadId!, id, call.Aborted);
 
@@ -202,7 +206,7 @@ internal static partial class AgentProtocolEndpoint
             var stopped = await ended;
             return isLangGraphClient ? await runs.GetValuesAsync(stopped, call.Aborted) : await runs.GetResultAsync(stopped, call.Aborted);
         }
-        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
+        catch (OperationCanceledException) when (HasClientLeft(call) && cancelOnDisconnect)
         {
             await runs.AbandonAsync(run);
             throw;
@@ -222,7 +226,7 @@ internal static partial class AgentProtocolEndpoint
             var events = runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), endsAtInterrupt: true, call.Aborted);
             await SendAsync(call, events, e => FormatEvent(e.Event, e.Data));
         }
-        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
+        catch (OperationCanceledException) when (HasClientLeft(call) && cancelOnDisconnect)
         {
             await runs.AbandonAsync(run);
             throw;

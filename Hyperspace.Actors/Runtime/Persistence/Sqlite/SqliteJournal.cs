@@ -34,7 +34,8 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         CREATE INDEX IF NOT EXISTS journal_first ON journal (ordering, persistence_id) WHERE sequence_number = 1;
         """;
 
-    private const string Insert = """
+    /// <summary>The SQL that appends an event.</summary>
+    public const string Insert = """
         INSERT INTO journal (created, deleted, persistence_id, sequence_number, message, manifest, identifier, writer_uuid)
         VALUES ($0, 0, $1, $2, $3, $4, $5, $6)
         """;
