@@ -77,6 +77,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply, Now), Sender));
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
+        Command<TaskCommands.Interrupt>(m => Execute(_execution.Interrupt(m.IsInterrupted), Sender));
         Command<RateTask>(rate => Rate(rate.Rating));
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
         Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
@@ -392,6 +393,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             {
                 Tree = task.SubtaskLineage.Tree!.Value,
                 Steps = task.Steps.Count,
+                RepeatKey = request.RepeatKey,
             },
             IsSubtask: request.Lineage.Tree is not null
         );

@@ -66,6 +66,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
         Receive<BudgetClaims.Report>(_claims.Apply);
         Receive<BudgetClaims.Query>(query => Sender.Tell(_claims.Get(query)));
         Receive<TaskCommands.List>(list.Forward);
+        Receive<TaskCommands.Reclaim>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }
 

@@ -32,6 +32,7 @@ internal static class TasksJournal
         new JournalFormat(Mapper)
             .Map<TaskEvents.Begun, TaskBegunV1>("task-begun:1", ToMessage, ToRecord)
             .Map<TaskEvents.Joined, TaskJoinedV1>("task-joined:1")
+            .Map<TaskEvents.Interrupted, TaskInterruptedV1>("task-interrupted:1")
             .Map<TaskEvents.StepStarted, StepStartedV1>("task-step-started:1")
             .Map<TaskEvents.StepEnded, StepEndedV1>("task-step-ended:1")
             .Map<TaskEvents.AnswerKept, AnswerKeptV1>("task-answer-kept:1")

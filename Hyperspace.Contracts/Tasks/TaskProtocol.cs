@@ -123,6 +123,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>The ID of the scoped token whose limit applies to all payments of the task and its subtasks, or null.</summary>
     public string? TokenId { get; init; }
+
+    /// <summary>The key by which a caller that lacks the task's ID can <see cref="TaskCommands.Reclaim"/> it after a restart, or null.</summary>
+    public string? RepeatKey { get; init; }
 }
 
 /// <summary>An audience that a step can state.</summary>
@@ -180,6 +183,15 @@ public static class TaskCommands
 
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
+
+    /// <summary>Interrupts a task, or lifts its interruption. A running step continues, but the task is canceled before another attempt starts.</summary>
+    public sealed record Interrupt(TaskId TaskId, bool IsInterrupted) : ITaskMessage;
+
+    /// <summary>
+    /// Finds a task that was open when this peer started, by its <see cref="TaskRequest.RepeatKey"/>. Two keys match if one starts with the other. Each task
+    /// is found once. Replies with a <see cref="TaskList"/> that has the task as it was at the start, or none.
+    /// </summary>
+    public sealed record Reclaim(string RepeatKey);
 
     /// <summary>
     /// Ends a session, and stops all work that it caused. Replies with <see cref="SessionView"/> when its tasks and calls have ended.

@@ -27,6 +27,9 @@ internal static class TaskEvents
     /// <summary>Another caller repeated the request of a handler's task, and awaits that task too. The session is null if that caller is no handler.</summary>
     public sealed record Joined(SessionId? HandlerSessionId) : ITaskEvent;
 
+    /// <summary>The caller canceled the request that awaits the task, or repeated that request.</summary>
+    public sealed record Interrupted(bool IsInterrupted) : ITaskEvent;
+
     /// <summary>An attempt at a step started. The worker is null if the step is a nested plan or an approval.</summary>
     public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
     {

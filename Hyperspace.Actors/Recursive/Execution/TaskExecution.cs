@@ -291,6 +291,10 @@ internal sealed record TaskExecution(TaskId Id)
     /// <summary>Cancels the task unless it has ended.</summary>
     public TaskExecution Cancel(DateTimeOffset now) => End(new TaskEvents.Ended(WorkStatus.Canceled, null, now));
 
+    /// <inheritdoc cref="TaskCommands.Interrupt"/>
+    public TaskExecution Interrupt(bool isInterrupted) =>
+        State is { Ended: null } ? Persist(new TaskEvents.Interrupted(isInterrupted)) : Emit(new TaskEffects.ReplyToSender(null));
+
     /// <summary>Handles the result of charging the task's final cost. If <paramref name="settlement"/> is null, charging failed and is retried later.</summary>
     public TaskExecution OnSettled(TaskSettlement? settlement)
     {
@@ -364,7 +368,7 @@ internal sealed record TaskExecution(TaskId Id)
 
     /// <summary>Starts the backup of a slow attempt, unless that attempt has ended meanwhile.</summary>
     public TaskExecution OnBackupRouted(string stepId, int attempt, StepRouted route, DateTimeOffset now) =>
-        route is { Worker: { } worker, Price: { } price } && FindActiveAttempt(stepId, attempt) is { } step && !IsEnding(step)
+        route is { Worker: { } worker, Price: { } price } && FindActiveAttempt(stepId, attempt) is { } step && !IsEnding(step) && !State!.IsInterrupted
             ? Persist(new TaskEvents.BackupStarted(stepId, worker, route.Input, price.MicroUnits, now))
             : this;
 
@@ -399,7 +403,7 @@ internal sealed record TaskExecution(TaskId Id)
             return this;
         }
 
-        if (route.Value is not { Worker: { } other } replacement || other == step.Worker)
+        if (route.Value is not { Worker: { } other } replacement || other == step.Worker || State!.IsInterrupted)
         {
             return Watch(step, now - ActiveSteps[id].StartedAt);
         }
@@ -535,7 +539,7 @@ internal sealed record TaskExecution(TaskId Id)
         write.Events[^1] switch
         {
             _ when write.Events[0] is TaskEvents.Begun => this,
-            TaskEvents.SubtaskAsked or TaskEvents.Joined => this,
+            TaskEvents.SubtaskAsked or TaskEvents.Joined or TaskEvents.Interrupted => this,
             TaskEvents.BackupStarted backup => CallBackup(State!.GetStep(backup.StepId)),
             TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => OnWorkerReplaced(replaced, started),
             TaskEvents.StepStarted started => OnStepStarted(started),

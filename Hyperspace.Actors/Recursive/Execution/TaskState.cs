@@ -178,6 +178,9 @@ internal sealed record TaskState
     /// </summary>
     public ImmutableHashSet<SessionId> Handlers { get; private init; } = [];
 
+    /// <summary>Whether the task is canceled before another attempt starts. An answer to a question ends the interruption.</summary>
+    public bool IsInterrupted { get; private init; }
+
     /// <summary>Whether a step is running that is no nested plan.</summary>
     public bool HasRunningWorker => RunningWorkers > 0;
 
@@ -271,7 +274,10 @@ internal sealed record TaskState
             (null, TaskEvents.Begun begun) => Create(begun),
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
             (_, TaskEvents.Joined joined) => state with { Handlers = HandlerTasks.Join(state.Handlers, joined.HandlerSessionId) },
-            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, StepText.Unpack(state, started))),
+            (_, TaskEvents.Interrupted interrupted) => state with { IsInterrupted = interrupted.IsInterrupted },
+            (_, TaskEvents.StepStarted started) => (state with { IsInterrupted = false }).UpdateStep(started.StepId, step =>
+                ApplyStepStarted(step, StepText.Unpack(state, started))
+            ),
             (_, TaskEvents.StepEnded ended) => state
                 .UpdateStep(ended.StepId, step => ApplyStepEnded(ended.IsFromBackup ? StepBackups.Promote(step, ended.At) : step, ended))
                 .ReleaseDependents(ended),
@@ -309,6 +315,11 @@ internal sealed record TaskState
     /// </summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now)
     {
+        if (Ended is null && IsInterrupted && Steps.Exists(step => step.IsReady))
+        {
+            return new TaskEvents.Ended(WorkStatus.Canceled, null, now);
+        }
+
         if (Ended is not null || (LiveSteps > 0 && !IsDenied))
         {
             return null;

@@ -66,6 +66,9 @@ internal sealed class TaskListActor : JournaledActor
 
     // A list continues after a task that was removed since the previous page.
     private readonly Queue<(TaskId Id, long Position)> _removed = new();
+
+    // The tasks whose requests a restart has cut off. They stay after their end, because a task can finish before its caller is back.
+    private readonly List<TaskRow> _unclaimed = [];
     private TaskListState _state = new();
     private Task _archiving = Task.CompletedTask;
     private int _nextArchiveCount = TaskLimits.ArchiveBatch;
@@ -78,6 +81,8 @@ internal sealed class TaskListActor : JournaledActor
         _archive = archive;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
         Recover<ITaskListEvent>(Apply);
+        Recover<RecoveryCompleted>(_ => _unclaimed.AddRange(_state.Rows.Values.Where(row => row is { RepeatKey: not null, Task.EndedAt: null })));
+        Command<TaskCommands.Reclaim>(reclaim => Reclaim(reclaim.RepeatKey));
         Command<TaskListMessages.Add>(Add);
         Command<TaskListMessages.Close>(close => Close(close.Task));
         Command<Archived>(OnArchived);
@@ -296,6 +301,13 @@ internal sealed class TaskListActor : JournaledActor
             && list.Scope.Owns(row.Task.Tenant)
             && (list.Status is null || row.Task.Status == list.Status)
             && (list.SessionId is not { } session || row.Task.SessionId?.GetLeaf() == session.GetLeaf());
+    }
+
+    private void Reclaim(string key)
+    {
+        var row = _unclaimed.Find(row => key.StartsWith(row.RepeatKey!, StringComparison.Ordinal) || row.RepeatKey!.StartsWith(key, StringComparison.Ordinal));
+        _unclaimed.RemoveAll(other => other == row);
+        Sender.Tell(new TaskList(row is null ? [] : [row.Task]));
     }
 
     private void CancelAll(TaskListMessages.CancelAll cancel)

@@ -22,6 +22,9 @@ internal static class TaskListEvents
         /// <summary>The number of steps that the task adds to its tree.</summary>
         public int Steps { get; init; }
 
+        /// <inheritdoc cref="TaskRequest.RepeatKey"/>
+        public string? RepeatKey { get; init; }
+
         /// <summary>The task's position in a snapshot, or null for the next one.</summary>
         public long? Position { get; init; }
     }
@@ -36,12 +39,16 @@ internal static class TaskListEvents
 /// <summary>A listed task, with its position in the order in which tasks began, its tree, and the number of steps that it adds to that tree.</summary>
 internal sealed record TaskRow(TaskEntry Task, long Position, long Tree, int Steps)
 {
+    /// <summary>The task's <see cref="TaskRequest.RepeatKey"/>. The archive does not store it.</summary>
+    public string? RepeatKey { get; init; }
+
     /// <summary>Returns the event that adds the row.</summary>
     public TaskListEvents.Listed ToEvent() =>
         new(Task.Id, Task.TaskType, Task.SessionId, Task.StartedAt, Task.Owner, Task.Tenant)
         {
             Tree = Tree,
             Steps = Steps,
+            RepeatKey = RepeatKey,
             Position = Position,
         };
 }
@@ -91,7 +98,7 @@ internal sealed record TaskListState
         };
         return this with
         {
-            Rows = Rows.Add(listed.Id, new(entry, position, listed.Tree, listed.Steps)),
+            Rows = Rows.Add(listed.Id, new(entry, position, listed.Tree, listed.Steps) { RepeatKey = listed.RepeatKey }),
             LastPosition = Math.Max(LastPosition, position),
             TreeSteps = AddSteps(listed.Tree, listed.Steps),
             OpenBySession = UpdateOpen(entry),

@@ -63,6 +63,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The budget that the sessions which the caller begins share, or null. Only an MCP client has one.</summary>
     public SessionId? SharedBudget { get; init; }
 
+    /// <summary>The <see cref="Contracts.Tasks.TaskRequest.RepeatKey"/> of the task that the caller begins, or null. Only an MCP client has one.</summary>
+    public string? RepeatKey { get; init; }
+
     public CallerKind Kind { get; init; }
 
     /// <summary>The working directory, or null if it is unknown.</summary>

@@ -305,6 +305,7 @@ internal sealed class TaskMethods(
             ConversationId = request.ConversationId is { Length: > 0 } conversation ? conversation : null,
             Audience = audience,
             StepAudiences = stepAudiences,
+            RepeatKey = RequestScope.Caller.RepeatKey,
             Sharing = GetSharing(request, audience, stepAudiences),
             Traceparent = TraceContext.Current,
         };
@@ -437,6 +438,7 @@ internal sealed class TaskMethods(
             HasDeadline = request.TimeoutMs is not null || earlier.Request.HasDeadline,
             DrawsOnSession = false,
             Context = null,
+            RepeatKey = null,
             Traceparent = TraceContext.Current,
             ResumedFrom = earlier.Id,
             HandlerSessionId = ToSessionId(request.HandlerSessionId),

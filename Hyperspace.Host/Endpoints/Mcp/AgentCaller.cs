@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;
@@ -33,6 +34,9 @@ internal sealed record AgentCaller(
 
     /// <summary>The calls that a repeat can join.</summary>
     public required RecentCalls Calls { get; init; }
+
+    /// <summary>The peer's tasks, for the commands that the API does not offer.</summary>
+    public required PeerTasks Tasks { get; init; }
 
     /// <summary>The value that distinguishes this caller's resource links from those of other clients, projects and tokens.</summary>
     public object Reader => (Client, Scope.Partition, RequestScope.Caller.TokenId);

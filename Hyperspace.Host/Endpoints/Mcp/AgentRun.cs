@@ -60,6 +60,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 
+    /// <summary>The peer's clock.</summary>
+    public TimeProvider Time => time;
+
     /// <summary>A random ID of the current task, under which its errors and lessons are counted.</summary>
     public Guid TaskId { get; private set; } = Guid.NewGuid();
 
@@ -347,7 +350,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
     }
 
-    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
+    /// <summary>Returns a hash of 32 hex digits.</summary>
+    public static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
 
     private string GetSessionKey(int number)
     {

@@ -35,6 +35,9 @@ internal abstract class AgentTool : McpServerTool
     /// <summary>The calling agent.</summary>
     protected AgentCaller Caller { get; }
 
+    /// <summary>The signature of this instance's call, or null if no repeat can join it.</summary>
+    protected CallSignature? Signature { get; private set; }
+
     /// <inheritdoc/>
     public override Tool ProtocolTool { get; }
 
@@ -42,10 +45,13 @@ internal abstract class AgentTool : McpServerTool
     public override IReadOnlyList<object> Metadata => [];
 
     /// <summary>
-    /// Whether a call stops when it is canceled, because a retry can resume it. If false, a canceled call runs to completion, and a retry returns its
-    /// result.
+    /// Whether a call stops when it is canceled, because a retry can resume it. If false, the work that has started runs to completion, and a retry
+    /// returns its result.
     /// </summary>
     public virtual bool IsResumable => false;
+
+    /// <summary>Whether <see cref="InterruptAsync"/> may have ended the call.</summary>
+    public virtual bool IsInterrupted => false;
 
     /// <summary>The time after which a request returns an ID instead of the result.</summary>
     public virtual TimeSpan MaxWait => Timeout.InfiniteTimeSpan;
@@ -59,6 +65,9 @@ internal abstract class AgentTool : McpServerTool
     /// <inheritdoc/>
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await ExecuteAsync(request, CallAsync, cancellationToken, joinsRepeats: IsResumable || ProtocolTool.Annotations?.ReadOnlyHint != true);
+
+    /// <summary>Keeps this instance's call from starting more work, because its client has canceled it, or allows that again for a repeat.</summary>
+    public virtual Task InterruptAsync(bool isInterrupted) => Task.CompletedTask;
 
     /// <summary>Returns the response that gives a client the ID of this instance's running call.</summary>
     public virtual Task<CallToolResult> DescribeRunningAsync(TrackedCall call, CancellationToken cancellationToken) =>
@@ -96,6 +105,7 @@ internal abstract class AgentTool : McpServerTool
                 return WorkAsync(cancellationToken);
             }
 
+            Signature = signature;
             var call = new TrackedCall(signature, this, run, services.GetRequiredService<TimeProvider>());
             return Caller.Calls.RunAsync(call, request.JsonRpcRequest.Id.ToString(), WorkAsync, cancellationToken);
         }

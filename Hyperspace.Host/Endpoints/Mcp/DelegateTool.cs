@@ -1,10 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -36,7 +39,15 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         isReadOnly: false
     );
 
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
+
+    // The task that the call has begun, or null. An answer continues a step that has started, so it interrupts nothing.
+    private readonly TaskCompletionSource<TaskId?> _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _taskId;
+    private volatile bool _isInterrupted;
+
+    /// <inheritdoc/>
+    public override bool IsInterrupted => _isInterrupted;
 
     /// <summary>The time after which a request returns the task's ID. Most clients time out a call after one minute.</summary>
     public override TimeSpan MaxWait => TimeSpan.FromSeconds(45);
@@ -63,6 +74,17 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     }
 
     /// <inheritdoc/>
+    public override async Task InterruptAsync(bool isInterrupted)
+    {
+        if (await _begun.Task is { } id)
+        {
+            _isInterrupted |= isInterrupted;
+            var task = (TaskView)ApiResults.Require(await AskAsync(new TaskCommands.Interrupt(id, isInterrupted)));
+            _isInterrupted &= isInterrupted || task.Status == WorkStatus.Canceled;
+        }
+    }
+
+    /// <inheritdoc/>
     public override Task<CallToolResult> DescribeRunningAsync(TrackedCall call, CancellationToken cancellationToken) =>
         _taskId is null ? base.DescribeRunningAsync(call, cancellationToken) : DescribeTaskAsync(call.Run, _taskId, cancellationToken);
 
@@ -73,9 +95,26 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var started = await BeginAsync(run, arguments, cancellationToken);
-        _taskId = started.TaskId;
-        return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(started.TaskId, Wait: true), cancellationToken), Caller.Directory);
+        string? earlierId;
+        try
+        {
+            earlierId = await ReclaimAsync(run.Time);
+            _taskId = earlierId ?? (await BeginAsync(run, arguments, cancellationToken)).TaskId;
+        }
+        finally
+        {
+            var isAnswer = NullIfBlank(arguments.FindString("task_id")) is not null;
+            _begun.SetResult(_taskId is null || isAnswer ? null : new TaskId(_taskId));
+        }
+
+        var task = await run.Api.CallAsync(new RecursiveGet(_taskId, Wait: true), cancellationToken);
+        var result = TaskReport.ToToolResult(task, Caller.Directory, statesCost: earlierId is null);
+        if (earlierId is not null)
+        {
+            result.Content.Add(new TextContentBlock { Text = RecentCalls.JoinedNote });
+        }
+
+        return result;
     }
 
     /// <inheritdoc/>
@@ -83,6 +122,26 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         _taskId is null
             ? "Searching for an agent."
             : TaskReport.GetProgress(await run.Api.CallAsync(new RecursiveGet(_taskId), cancellationToken), Caller.Directory);
+
+    private Task<Reply<object>> AskAsync(object command) => Caller.Tasks.AskAsync(command, CommandTimeout, CancellationToken.None);
+
+    /// <summary>Returns the ID of the task that an identical call was awaiting when the peer stopped, or null.</summary>
+    private async Task<string?> ReclaimAsync(TimeProvider time)
+    {
+        if (ApiResults.Require(await AskAsync(new TaskCommands.Reclaim(Signature!.ToRepeatKey()))) is not TaskList { Tasks: [var earlier] })
+        {
+            return null;
+        }
+
+        var reply = await AskAsync(new TaskCommands.Interrupt(earlier.Id, IsInterrupted: false));
+        if (reply.Refusal?.Code == ErrorCodes.NotFound)
+        {
+            return null;
+        }
+
+        var task = (TaskView)ApiResults.Require(reply);
+        return task.Status == WorkStatus.Canceled || time.GetUtcNow() - task.EndedAt > ApiLimits.InterruptedCallRetention ? null : task.Id.Value;
+    }
 
     // The task is read again, because its question may have been answered since.
     private async Task<CallToolResult> DescribeTaskAsync(AgentRun run, string taskId, CancellationToken cancellationToken) =>
@@ -118,6 +177,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         }
 
         var session = await run.GetSessionIdAsync(cancellationToken);
+        RequestScope.Begin(RequestScope.Caller with { RepeatKey = Signature?.ToRepeatKey() }, Caller.Scope);
         var isId = args.Agent?.Contains('/', StringComparison.Ordinal) == true;
         var request = new RecursiveRun(
             args.ToInput(),

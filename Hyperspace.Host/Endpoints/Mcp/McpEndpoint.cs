@@ -1,5 +1,6 @@
 using System.Globalization;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
@@ -145,6 +146,7 @@ internal static class McpEndpoint
             Outside = services.GetRequiredService<OutsideText>(),
             Client = IdentifyClient(context),
             Calls = services.GetRequiredService<RecentCalls>(),
+            Tasks = services.GetRequiredService<PeerTasks>(),
         };
     }
 

@@ -22,8 +22,10 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
     /// <summary>The note on a result that an earlier call has paid for.</summary>
     public const string EarlierResultNote = "This is the result of an identical earlier call. Nothing was run or paid again.";
 
+    /// <summary>The note on the result of a repeat that has joined running work.</summary>
+    public const string JoinedNote = "This call joined an identical call that was already running. Nothing was run or paid again.";
+
     private const int MaxNotificationBytes = 4096;
-    private const string JoinedNote = "This call joined an identical call that was already running. Nothing was run or paid again.";
     private const string RepeatedNote = EarlierResultNote + " To run the call again, repeat it once more.";
 
     private readonly Lock _gate = new();
@@ -52,15 +54,17 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
         var read = await request.BodyReader.ReadAtLeastAsync(MaxNotificationBytes, request.HttpContext.RequestAborted);
         var requestId = read.Buffer.Length < MaxNotificationBytes ? ReadCanceledId(read.Buffer.ToArray()) : null;
         request.BodyReader.AdvanceTo(read.Buffer.Start);
-        if (requestId is null)
+        if (requestId is null || Cancel(client, requestId) is not { } canceled)
         {
             return;
         }
 
-        if (Cancel(client, requestId)?.Tool.Invocation is { } invocation)
+        if (canceled.Tool.Invocation is { } invocation)
         {
             invocations.BeginCancel(new(invocation.SessionId), invocation.IdempotencyKey!);
         }
+
+        await canceled.Interruption.WaitAsync(request.HttpContext.RequestAborted);
     }
 
     /// <summary>Returns the call that a request repeats, or null if the request starts new work.</summary>
@@ -197,6 +201,11 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
             {
                 joined.IsRepeatedAfterEnd = true;
             }
+            else if (joined.IsCanceled)
+            {
+                joined.Interrupt(false);
+                joined.Interruption.LogFailure(log, "continue a canceled MCP tool call");
+            }
 
             var waiter = new TrackedCall.Waiter(joined, requestId);
             joined.Waiters.RemoveAll(earlier => !earlier.IsWaiting);
@@ -268,14 +277,14 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
         }
     }
 
-    /// <summary>Records that a request will not read its response. Stops the work if no other request wants it, and returns whether it did.</summary>
+    /// <summary>Records that a request will not read its response. Returns whether no other request wants it, and then stops resumable work.</summary>
     private static bool Leave(TrackedCall.Waiter waiter)
     {
         var call = waiter.Call;
         waiter.Left.TrySetResult();
         call.IsUnread = true;
-        var isUnwanted = call.Tool.IsResumable && !call.IsDetached && !call.Waiters.Exists(other => other.IsWaiting);
-        if (isUnwanted)
+        var isUnwanted = !call.IsDetached && !call.Waiters.Exists(other => other.IsWaiting);
+        if (isUnwanted && call.Tool.IsResumable)
         {
             call.Stop();
         }
@@ -303,7 +312,13 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
             }
 
             canceled.Call.IsCanceled = Leave(canceled);
-            return canceled.Call.IsCanceled ? canceled.Call : null;
+            if (!canceled.Call.IsCanceled)
+            {
+                return null;
+            }
+
+            canceled.Call.Interrupt(true);
+            return canceled.Call;
         }
     }
 }

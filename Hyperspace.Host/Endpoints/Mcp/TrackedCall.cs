@@ -10,7 +10,21 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="RunId">The run that the request names, or null.</param>
 /// <param name="Tool">The name of the MCP tool.</param>
 /// <param name="Arguments">The tool's arguments, without the run.</param>
-internal sealed record CallSignature(string Client, string Partition, string? RunId, string Tool, JsonElement Arguments);
+internal sealed record CallSignature(string Client, string Partition, string? RunId, string Tool, JsonElement Arguments)
+{
+    /// <summary>Returns hashes by which a repeat is recognized after a restart. The run's hash is last, so that a key without a run is a prefix.</summary>
+    public string ToRepeatKey() => AgentRun.Hash($"{Client}\n{Partition}\n{Tool}\n{Sort(Arguments)}") + (RunId is null ? "" : AgentRun.Hash(RunId));
+
+    private static string Sort(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => $"{{{string.Join(',', value.EnumerateObject().Select(Sort).Order(StringComparer.Ordinal))}}}",
+            JsonValueKind.Array => $"[{string.Join(',', value.EnumerateArray().Select(Sort))}]",
+            _ => JsonSerializer.Serialize(value),
+        };
+
+    private static string Sort(JsonProperty member) => $"{JsonSerializer.Serialize(member.Name)}:{Sort(member.Value)}";
+}
 
 /// <summary>The work of an MCP tool call, and the requests that have waited for it. The lock of <see cref="RecentCalls"/> guards all changes.</summary>
 /// <param name="signature">The request that started the work.</param>
@@ -45,13 +59,16 @@ internal sealed class TrackedCall(CallSignature signature, AgentTool tool, Agent
     /// <summary>Completes when the work should stop, because no client wants its result.</summary>
     public Task Stopping => _stopping.Task;
 
+    /// <summary>Completes when the tool has applied the latest <see cref="Interrupt"/>.</summary>
+    public Task Interruption { get; private set; } = Task.CompletedTask;
+
     /// <summary>The result, or null while the work runs and after it was stopped.</summary>
     public CallToolResult? Result { get; private set; }
 
     /// <summary>Whether a request was canceled or disconnected, and no later one has received the result.</summary>
     public bool IsUnread { get; set; }
 
-    /// <summary>Whether a cancellation stopped the work, and not only a lost connection.</summary>
+    /// <summary>Whether the last waiting request has been canceled, and not only disconnected.</summary>
     public bool IsCanceled { get; set; }
 
     /// <summary>Whether a client has received an ID instead of the result. The work then runs to its end.</summary>
@@ -82,10 +99,23 @@ internal sealed class TrackedCall(CallSignature signature, AgentTool tool, Agent
 
     public void Stop() => _stopping.TrySetResult();
 
+    /// <inheritdoc cref="AgentTool.InterruptAsync"/>
+    public void Interrupt(bool isInterrupted)
+    {
+        Interruption = ApplyAsync(Interruption);
+
+        // A repeat must not overtake the cancellation before it, which reports its own failure.
+        async Task ApplyAsync(Task earlier)
+        {
+            await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            await tool.InterruptAsync(isInterrupted);
+        }
+    }
+
     /// <summary>Records the end of the work. The error of stopped work reports only that stop, so it is no result.</summary>
     public void End(CallToolResult? result)
     {
-        Result = Stopping.IsCompleted && result?.IsError == true ? null : result;
+        Result = (Stopping.IsCompleted || tool.IsInterrupted) && result?.IsError == true ? null : result;
         _endedAt = time.GetTimestamp();
         _ended.SetResult();
     }

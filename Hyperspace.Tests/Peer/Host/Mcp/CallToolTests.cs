@@ -92,12 +92,14 @@ public class CallToolTests
     private static async Task<CallToolResult> CallAsync(ScriptedApi api)
     {
         using var runs = new AgentRunCache(api, TimeProvider.System);
-        return await new CallTool(new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run") { Outside = null!, Calls = null! }).CallAsync(
-            api.Run,
-            "peer/tool",
-            None,
-            CancellationToken.None
-        );
+        return await new CallTool(
+            new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run")
+            {
+                Outside = null!,
+                Calls = null!,
+                Tasks = null!,
+            }
+        ).CallAsync(api.Run, "peer/tool", None, CancellationToken.None);
     }
 
     private static ToolResult Result(bool ok, decimal cost) => new(ok, "content", null, [], false, null, ok ? null : "It failed.", 1, cost, 0, null, 1);

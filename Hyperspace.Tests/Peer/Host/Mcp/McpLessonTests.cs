@@ -34,7 +34,12 @@ public sealed partial class McpLessonTests : RealTimeTest
         await RegisterAsync(peer, backend, "refund_order", "Pays money back.");
         var found = await SendAsync(peer, new ToolDiscover("refund_order", Explain: true));
         var tool = found.Record!.Tools[0];
-        var caller = new AgentCaller(null!, peer.Get<IPeerDirectory>(), null!, null!, "run") { Outside = null!, Calls = null! };
+        var caller = new AgentCaller(null!, peer.Get<IPeerDirectory>(), null!, null!, "run")
+        {
+            Outside = null!,
+            Calls = null!,
+            Tasks = null!,
+        };
         var writer = new AdviceWriter(caller, null!);
         writer.Write(new string('.', McpResultSplitter.MaxTokens));
 
