@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Runtime.InteropServices;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
@@ -42,7 +43,11 @@ internal static class CommandRunner
 
         var isDemo = parsed.CommandResult.Command.Name == "demo";
         ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isDemo ? CallerKind.Program : null);
-        return await parsed.InvokeAsync(invocation, cancellationToken);
+        var running = parsed.InvokeAsync(invocation, cancellationToken);
+
+        // The latest handler runs first, so this one precedes the parser's, which cancels the command and blocks until it has ended.
+        using var terminate = environment.OwnsProcess ? PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => environment.IsTerminated = true) : null;
+        return await running;
     }
 
     private static CommandException DescribeErrors(ParseResult parsed)

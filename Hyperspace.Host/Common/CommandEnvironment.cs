@@ -21,6 +21,9 @@ internal class CommandEnvironment
     /// <summary>Whether the command has the process to itself, and may therefore handle signals.</summary>
     public bool OwnsProcess => this == Default;
 
+    /// <summary>Whether the process has received SIGTERM, which cancels a command as Ctrl-C does.</summary>
+    public bool IsTerminated { get; set; }
+
     /// <summary>The command-line arguments.</summary>
     public IReadOnlyList<string> Arguments { get; set; } = [];
 

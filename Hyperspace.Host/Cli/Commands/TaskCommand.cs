@@ -85,15 +85,7 @@ internal static class TaskCommand
 
         async Task FollowAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
         {
-            cli.OutcomeIfCanceled = "The task may be running and spending its budget. Check 'hyperspace task list'.";
-            var task = await cli.CallAsync(request);
-            cli.OutcomeIfCanceled =
-                $"The task keeps running, and can spend up to {task.Budget} USDC. To stop it, run 'hyperspace task cancel {ShortIds.ForTask(task.TaskId)}'.";
-            if (waits)
-            {
-                task = await WaitWithProgressAsync(cli, task);
-            }
-
+            var task = await RequestAsync(cli, request, waits);
             cli.ExitCode = task.Status switch
             {
                 "failed" => 1,
@@ -104,6 +96,34 @@ internal static class TaskCommand
             // Only a command that starts work and waits for it has been asked for the result.
             var isResult = request is RecursiveRun or RecursiveResume && waits && task.Status == "completed";
             await ShowAsync(cli, task, await SaveOrListFilesAsync(cli, task, cli.Get(folder) ?? cli.Get(copies), isResult));
+        }
+    }
+
+    /// <summary>Sends a request, and can wait for its task. Ctrl-C cancels a task that the command has started or continued, and waits for.</summary>
+    private static async Task<TaskResult> RequestAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
+    {
+        var ownsTask = waits && request is not RecursiveGet;
+        request = await cli.ResolveAsync(request);
+        cli.OutcomeIfCanceled = "The task may be running and spending its budget. Check 'hyperspace task list'.";
+        TaskResult task;
+        using (ProgressIndicator.Start("Waiting for the peer"))
+        {
+            // Only the reply names the task that Ctrl-C must cancel.
+            task = await cli.Api.CallAsync(request, ownsTask ? CancellationToken.None : cli.Token);
+        }
+
+        var id = ShortIds.ForTask(task.TaskId);
+        cli.OutcomeIfCanceled = $"The task keeps running, and can spend up to {task.Budget} USDC. To stop it, run 'hyperspace task cancel {id}'.";
+        try
+        {
+            return waits ? await WaitWithProgressAsync(cli, task) : task;
+        }
+        catch (OperationCanceledException) when (ownsTask && cli.IsInterrupted)
+        {
+            await cli.Api.CallAsync(new RecursiveCancel(task.TaskId), CancellationToken.None);
+            task = await cli.Api.CallAsync(new RecursiveGet(task.TaskId, Wait: true), CancellationToken.None);
+            var next = task.Status == "completed" ? $"For its result, run 'hyperspace task get {id}'." : $"To continue, run 'hyperspace task resume {id}'.";
+            throw CommandException.Canceled($"Task {id}: {task.Status}, {task.Spent} USDC spent. {next}");
         }
     }
 

@@ -15,6 +15,9 @@ internal sealed class CommandContext(ParseResult parsed, CancellationToken token
     /// <summary>The token that Ctrl-C cancels.</summary>
     public CancellationToken Token => token;
 
+    /// <summary>Whether the user has pressed Ctrl-C. SIGTERM also cancels <see cref="Token"/>, but must not stop the command's tasks.</summary>
+    public bool IsInterrupted => token.IsCancellationRequested && !CommandEnvironment.Current.IsTerminated;
+
     /// <summary>The full path of the data directory.</summary>
     public string Data => parsed.GetValue(CommonOptions.Data)!.FullName;
 

@@ -43,13 +43,19 @@ internal static class McpCommand
             BackgroundPeer.SuperviseAsync(cli.Data, cli.Token).OnFailure(e => Terminal.Error.WriteLine($"Failed to supervise the peer. {e}"));
             using var input = new StreamReader(Terminal.OpenStandardInput(), new UTF8Encoding(false));
             await using var output = Terminal.OpenStandardOutput();
+            var proxy = new McpStdioProxy(input, output, peer, RealTime.Clock);
             try
             {
                 // Console reads ignore cancellation, and most clients end this process with a signal.
-                await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cli.Token).WaitAsync(cli.Token);
+                await proxy.RunAsync(cli.Token).WaitAsync(cli.Token);
             }
             finally
             {
+                if (cli.IsInterrupted)
+                {
+                    await proxy.CancelAllAsync();
+                }
+
                 // Other processes may continue a shared run.
                 if (sharedId is null)
                 {

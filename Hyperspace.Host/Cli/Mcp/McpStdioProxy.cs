@@ -23,6 +23,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
     private const int ParseError = -32700;
     private const int ServerError = -32000;
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CancelAllTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly SemaphoreSlim _inFlightSlots = new(MaxInFlight);
@@ -61,6 +62,18 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
 
         await Task.WhenAll(calls.Keys);
+    }
+
+    /// <summary>Cancels the requests that had no response when <see cref="RunAsync"/> was canceled. Otherwise they only lose their connections.</summary>
+    public async Task CancelAllAsync()
+    {
+        using var timeout = new CancellationTokenSource(CancelAllTimeout, time);
+        if (!_inFlight.IsEmpty && await peer.IsReadyAsync(CancellationToken.None))
+        {
+            await Task.WhenAll(
+                _inFlight.Keys.Except([""]).Select(id => ForwardCancellationAsync(StrictJson.ParseNode(id)!, Task.CompletedTask, timeout.Token))
+            );
+        }
     }
 
     private async Task ServeAsync(string line, McpListResponder lists, CancellationToken stopping)
@@ -161,7 +174,10 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
         finally
         {
-            _inFlight.TryRemove(new KeyValuePair<string, CancellationTokenSource>(key, cancel));
+            if (!stopping.IsCancellationRequested)
+            {
+                _inFlight.TryRemove(new KeyValuePair<string, CancellationTokenSource>(key, cancel));
+            }
         }
     }
 
