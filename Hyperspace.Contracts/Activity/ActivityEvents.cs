@@ -19,7 +19,7 @@ public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, boo
     /// <summary>The time at which the call ended.</summary>
     public DateTimeOffset At { get; init; }
 
-    /// <summary>The tool's arguments or the model's request, truncated if it is long.</summary>
+    /// <summary>The tool's arguments, truncated if they are long, or empty for a model.</summary>
     public string Arguments { get; init; } = "";
 
     /// <summary>The start of a failed tool's output, which often has the backend's reason. The call history appends it to the error.</summary>

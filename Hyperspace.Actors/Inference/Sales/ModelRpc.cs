@@ -55,7 +55,7 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
 
         slot!.MarkUsed();
         stream.MaxRefundMicro = model!.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, ChannelLimits.MaxRefundedTokens)).MicroUnits;
-        var meter = new Meter(stream, model.Offer.Price.GetCost, ModelSales.CreateReport(seller, model.Offer, job, stream))
+        var meter = new Meter(stream, model.Offer.Price.GetCost, ModelSales.CreateReport(seller, model.Offer, stream))
         {
             BatchTokens = ModelRequestLimits.BatchTokens,
             Prompt = (job.EstimatedInputTokens, job.EstimatedInputTokens),

@@ -103,15 +103,15 @@ public sealed class ModelSales
         return response?.Refusal is { } refusal ? (null, ModelError.From(refusal) with { Status = response.Status }) : (response, null);
     }
 
-    /// <summary>Returns the function that reports a model's sale. Only an error's code is logged, because a backend's message can quote the prompt.</summary>
-    internal static Action<TokenUsage, ModelError?> CreateReport(Seller seller, ModelOffer offer, ModelJob job, Payment payment)
+    /// <summary>Returns the function that reports a model's sale. It has no prompt, and only an error's code, as a message can quote the prompt.</summary>
+    internal static Action<TokenUsage, ModelError?> CreateReport(Seller seller, ModelOffer offer, Payment payment)
     {
         var time = seller.Peer.Time;
         var started = seller.Peer.Time.GetTimestamp();
         return (usage, error) =>
         {
             var failure = error is null ? null : $"{error.Code} (status {error.Status})";
-            seller.Report(offer.LedgerName, job.GetText(), payment, time.GetElapsedTime(started), failure, usage);
+            seller.Report(offer.LedgerName, arguments: "", payment, time.GetElapsedTime(started), failure, usage);
         };
     }
 
@@ -205,7 +205,7 @@ public sealed class ModelSales
         var order = quote.Order;
         var maxDuration = payment.GetTimeLeft(ChatSaleLimits.MaxDuration);
         using var overdue = new CancellationTokenSource(maxDuration + ChatSaleLimits.DisconnectDelay, _time);
-        var meter = new Meter(payment, quote.GetCost, CreateReport(seller, quote.Model.Offer, quote.Job, payment))
+        var meter = new Meter(payment, quote.GetCost, CreateReport(seller, quote.Model.Offer, payment))
         {
             BatchTokens = order.IsStream ? ModelRequestLimits.BatchTokens : 0,
             Prompt = (quote.Job.MaxInputTokens, quote.Job.EstimatedInputTokens),

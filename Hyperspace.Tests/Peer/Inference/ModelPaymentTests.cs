@@ -188,7 +188,7 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Seller_sees_the_caller_prompt_and_tokens_of_a_free_request()
+    public async Task Seller_stores_the_caller_and_tokens_of_a_free_request_but_no_prompt()
     {
         await _seller.SellModelsAsync(_buyer, _backend.Url, default(ModelPrice));
         await Eventually.PollAsync(
@@ -198,7 +198,7 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
         await ChatAsync("3 stop");
         var call = Assert.Single((await _seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
         Assert.Equal($"{_buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");
-        Assert.Contains("3 stop", $"{call["arguments"]}", StringComparison.Ordinal);
+        Assert.Equal("", $"{call["arguments"]}");
     }
 
     [Fact]
