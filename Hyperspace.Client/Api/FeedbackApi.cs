@@ -8,7 +8,7 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="RunId">The run's ID, or the ID of a task that this peer delegated.</param>
 /// <param name="Reward">True or false, or a number from 0 (failed) to 1 (accepted).</param>
-/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.</param>
+/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused.</param>
 /// <param name="By">
 /// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
 /// </param>
@@ -50,7 +50,7 @@ public sealed record RunsList(
 
 /// <summary>Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns.</summary>
 /// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>
-/// <param name="Id">The ID of one run that this peer recorded, instead of a user.</param>
+/// <param name="Id">The ID of one run that this peer recorded, or of a task that has ended, instead of a user.</param>
 /// <param name="TaskType">The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's.</param>
 [Method("runs.erase", Allow.Agent | Allow.Remote, ResultText.Trusted), Repeatable]
 public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [MaxLength(256)] string? Id = null, string? TaskType = null)

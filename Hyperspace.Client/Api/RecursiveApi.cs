@@ -175,7 +175,7 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Reward">The quality of the result, from 0 (wrong) to 1 (right). It replaces the same rater's earlier reward.</param>
 /// <param name="StepId">The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task.</param>
-/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.</param>
+/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused.</param>
 /// <param name="By">
 /// "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end users' feedback waits for a
 /// person's approval.

@@ -8,8 +8,8 @@ namespace Hyperspace.Contracts.SelfImproving;
 /// <param name="IsReviewer">Whether the application's staff or checks judged the run. Otherwise an end user did.</param>
 public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 {
-    /// <summary>The maximum length of a correction, in characters.</summary>
-    public const int MaxCorrectionLength = 8000;
+    /// <summary>The maximum length of a correction, in characters. A run's answer is never longer.</summary>
+    public const int MaxCorrectionLength = 16 * 1024;
 
     /// <summary>The step of the task that <see cref="RunId"/> names, or null for the whole task.</summary>
     public string? StepId { get; init; }

@@ -45,6 +45,11 @@ public static partial class ExampleRules
             return $"step {committingStep + 1} spends, books or cancels, and no reviewer has accepted the run.";
         }
 
+        if (HasTruncatedAnswer(run))
+        {
+            return "its answer was truncated, and models imitate examples.";
+        }
+
         return LacksArguments(run) ? "a part of its calls was withheld, because it can repeat a tool's result or a local file." : null;
     }
 
@@ -67,6 +72,12 @@ public static partial class ExampleRules
 
     /// <summary>Returns whether a field's name suggests that its value identifies a record or a party.</summary>
     internal static bool IsIdentifyingName(string name) => IdentifyingName().IsMatch(CheckOverrides.ToWords(name));
+
+    // A public copy that exceeds its size limit has a hash of the whole run, and ends each shortened text with an ellipsis.
+    private static bool HasTruncatedAnswer(Trajectory run) => TruncationMarker().IsMatch(run.Output) || (!run.BodyHash.IsEmpty && run.Output.EndsWith('…'));
+
+    [GeneratedRegex(@"\[truncated: \d+ more characters\]")]
+    private static partial Regex TruncationMarker();
 
     // An older record has no flag. If it lost arguments, it also lost its results and its answer.
     private static bool LacksArguments(Trajectory run) =>

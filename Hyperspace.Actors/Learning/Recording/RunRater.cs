@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -22,6 +21,11 @@ internal sealed class RunRater(IRunStore store)
     /// <summary>Saves a conversation's first rating. The leader takes any other, because that can withdraw a lesson's evidence or a signed copy.</summary>
     public Task<Reply<FeedbackSaved>> RateAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
+        if (Corrections.Validate(submitted.Correction) is { } tooLong)
+        {
+            return Task.FromResult<Reply<FeedbackSaved>>(tooLong);
+        }
+
         if (FindUnratedConversation(submitted.RunId, scope) is { } run)
         {
             return SaveAsync(run, submitted, scope, leader);
@@ -80,7 +84,7 @@ internal sealed class RunRater(IRunStore store)
             IsReviewer = feedback.IsReviewer,
             Link = feedback.Link ?? "",
             Reward = feedback.Reward,
-            Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
+            Correction = Corrections.ToStored(feedback.Correction),
             TimeMs = timeMs,
             RatedMs = feedback.RatedAt?.ToUnixTimeMilliseconds() ?? 0,
             TaskTypes = { scope.TaskTypes ?? [] },

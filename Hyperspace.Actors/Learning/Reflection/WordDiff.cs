@@ -14,7 +14,7 @@ internal sealed partial class WordDiff
     // A shorter match between two changes is chance, and joins them.
     private const int MinPassageLength = 16;
 
-    // The comparison takes quadratic time. English text of the maximum length has about 1,500 words.
+    // The comparison takes quadratic time. English text of the maximum length has about 3,000 words.
     private const int MaxWords = 4_000;
 
     private readonly List<Passage> _passages;
