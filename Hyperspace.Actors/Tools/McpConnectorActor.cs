@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -116,6 +117,16 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             return;
         }
 
+        var replaced = _catalog.State.Servers.GetValueOrDefault(spec.Key)?.Spec.Sandbox;
+        var admission = spec.Command is null
+            ? new AdmittedServer(command, Warning: null)
+            : SandboxPolicy.Admit(command, replaced, Bubblewrap.UnavailableReason);
+        if (admission.Value is not { } admitted)
+        {
+            Sender.Tell(admission.Refusal);
+            return;
+        }
+
         if (_registrations.Count >= ToolLimits.MaxMcpRegistrations)
         {
             Sender.Tell(
@@ -133,7 +144,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             earlier.ReplyTo.Tell(new Refusal(ErrorCodes.Conflict, "This registration was superseded by a newer registration of the same MCP server."));
         }
 
-        var registration = new Registration(Sender, command, spec);
+        var registration = new Registration(Sender, admitted.Command, spec, admitted.Warning);
         _registrations[spec.Key] = registration;
         _servers.Add(spec);
         _servers
@@ -151,7 +162,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     /// </summary>
     private void OnConnected(Connected connected)
     {
-        var (replyTo, command, spec) = connected.Registration;
+        var (replyTo, command, spec, sandboxWarning) = connected.Registration;
         var key = spec.Key;
         if (_registrations.GetValueOrDefault(key) != connected.Registration)
         {
@@ -181,6 +192,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
                 Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
                 WorkingDirectoryProblem = spec.WorkingDirectoryProblem,
                 ToolListWarning = connection.ToolListWarning,
+                SandboxWarning = sandboxWarning,
             };
             replyTo.Tell(listing);
             return;
@@ -194,6 +206,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
                 IsPriceOmitted = command.IsPriceOmitted,
                 Audience = command.Audience,
                 ToolListWarning = connection.ToolListWarning,
+                SandboxWarning = sandboxWarning,
             },
             replyTo
         );
@@ -244,7 +257,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
     private void Remove(string key) => _servers.RemoveAsync(key).PipeTo(Self, success: () => Akka.Done.Instance, failure: e => new Status.Failure(e));
 
-    private sealed record Registration(IActorRef ReplyTo, ToolCommands.RegisterMcpServer Command, McpServerSpec Spec);
+    private sealed record Registration(IActorRef ReplyTo, ToolCommands.RegisterMcpServer Command, McpServerSpec Spec, string? SandboxWarning);
 
     private sealed record Connected(Registration Registration, McpConnection? Connection, Refusal? Refusal);
 

@@ -284,6 +284,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             Withdrawn = withdrawn,
             WorkingDirectoryProblem = command.Spec.WorkingDirectoryProblem,
             ToolListWarning = command.ToolListWarning,
+            SandboxWarning = command.SandboxWarning,
         });
     }
 

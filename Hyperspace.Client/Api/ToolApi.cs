@@ -190,7 +190,7 @@ public sealed record ToolCalls(
 /// <param name="Tool">The name of the tool, worker or model.</param>
 /// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
 /// <param name="Trust">The caller's current relation to this peer: "own", "circle", "trusted" or "stranger".</param>
-/// <param name="Arguments">The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input.</param>
+/// <param name="Arguments">The first 8 KiB of the tool's arguments, or empty for a model. Treat them as untrusted input.</param>
 /// <param name="InputTokens">The number of a model's prompt tokens, or 0 for a tool.</param>
 /// <param name="OutputTokens">The number of tokens that a model generated or a tool streamed.</param>
 /// <param name="Earned">The amount paid, net of refunds.</param>
@@ -370,10 +370,13 @@ public sealed record ToolStream(
 /// </param>
 /// <param name="AllowRead">The absolute paths of the files and folders that a stdio server may read in its sandbox. The data directory stays hidden.</param>
 /// <param name="AllowWrite">The absolute paths of the files and folders that a stdio server may read and write in its sandbox.</param>
-/// <param name="NoSandbox">Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys.</param>
+/// <param name="NoSandbox">
+/// Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys. Where no sandbox is available,
+/// it is required for grants and for any audience but "private".
+/// </param>
 /// <param name="Audience">
 /// The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
-/// A replacement keeps its audience, but stays public only if you pass "public" again.
+/// A replacement keeps its audience, but stays public only if you pass "public" again. A stdio server without a sandbox defaults to private.
 /// </param>
 /// <param name="Name">
 /// The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args.
@@ -576,7 +579,7 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
-/// <param name="Warning">A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
+/// <param name="Warning">A warning if the server has no sandbox, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,

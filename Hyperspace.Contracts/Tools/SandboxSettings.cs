@@ -12,6 +12,9 @@ public sealed record SandboxSettings(IReadOnlyList<string> AllowRead, IReadOnlyL
     /// <summary>The hosts, as HOST or HOST:PORT, that a public server may reach in addition to the internet.</summary>
     public IReadOnlyList<string> AllowHosts { get; init; } = [];
 
+    /// <summary>Whether the settings name any file, folder or host.</summary>
+    public bool HasGrants => AllowRead.Count + AllowWrite.Count + AllowHosts.Count > 0;
+
     /// <summary>A sandbox that grants no additional file access.</summary>
     public static SandboxSettings Default { get; } = new([], []);
 

@@ -456,6 +456,9 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
 
     /// <summary>A warning that the server's tool list may be incomplete, or null.</summary>
     public string? ToolListWarning { get; init; }
+
+    /// <summary>A warning that the server runs without a sandbox, or null.</summary>
+    public string? SandboxWarning { get; init; }
 }
 
 /// <summary>Confirms that an OAuth login was stored.</summary>

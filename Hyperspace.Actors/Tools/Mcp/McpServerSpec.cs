@@ -182,7 +182,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
             return Invalid("An HTTP server does not accept args or env. Use headers instead.");
         }
 
-        if (Sandbox is { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } or { AllowHosts.Count: > 0 })
+        if (Sandbox is { HasGrants: true })
         {
             return Invalid("An HTTP server does not run in this peer's sandbox. Omit allowRead, allowWrite and allowHosts.");
         }

@@ -37,6 +37,9 @@ internal sealed record AttachMcpServer(
 
     /// <inheritdoc cref="McpServerRegistered.ToolListWarning"/>
     public string? ToolListWarning { get; init; }
+
+    /// <inheritdoc cref="McpServerRegistered.SandboxWarning"/>
+    public string? SandboxWarning { get; init; }
 }
 
 /// <summary>The current tool list of a registered MCP server.</summary>

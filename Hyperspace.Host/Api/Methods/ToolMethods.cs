@@ -10,7 +10,6 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
@@ -238,7 +237,6 @@ internal sealed class ToolMethods(
             ? null
             : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
                 + "run. You can also pass \"tools\":[\"*\"] to offer all of them.";
-        var sandboxProblem = isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null;
         return new Dto.BridgedTools(
             registered.ToolIds,
             registered.Skipped,
@@ -247,7 +245,7 @@ internal sealed class ToolMethods(
             directory.DescribeAccess(registered.Audience),
             registered.Available,
             notice,
-            CreateWarning(sandboxProblem, registered)
+            CreateWarning(registered)
         );
     }
 
@@ -274,11 +272,11 @@ internal sealed class ToolMethods(
         };
     }
 
-    private static string? CreateWarning(string? sandboxProblem, McpServerRegistered registered)
+    private static string? CreateWarning(McpServerRegistered registered)
     {
         string?[] warnings =
         [
-            sandboxProblem is null ? null : $"No sandbox is available, so the server can read all of your files, including this peer's keys. {sandboxProblem}",
+            registered.SandboxWarning,
             registered.WorkingDirectoryProblem is { } problem ? $"{problem} The server runs in the peer's working directory instead." : null,
             registered.ToolListWarning,
         ];

@@ -196,8 +196,9 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
 
     private List<string> MergePaths(IReadOnlyList<string>? configured, IReadOnlyList<string>? specified)
     {
+        // The configuration sets no limit: its paths only let the server work inside a sandbox.
         List<string> paths = [];
-        if (!given.NoSandbox)
+        if (!given.NoSandbox && SandboxStatus.UnavailableReason is null)
         {
             paths.AddRange(configured ?? []);
         }

@@ -33,7 +33,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
     [SkippableFact]
     public async Task Filesystem_server_that_serves_the_whole_disk_cannot_read_the_keys_of_the_peer()
     {
-        Skip.If(SandboxStatus.UnavailableReason is not null, SandboxStatus.UnavailableReason);
+        Skip.If(SandboxNetwork.UnavailableReason is not null, SandboxNetwork.UnavailableReason);
         var answer = await RegisterAsync(partner.Filesystem("/") with { Sandbox = null }, ["read_text_file"]);
         Assert.Null(answer["warning"]);
         var tool = answer["toolIds"]![0]!.GetValue<string>();

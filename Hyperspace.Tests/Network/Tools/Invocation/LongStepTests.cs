@@ -84,7 +84,7 @@ public sealed class LongStepTests(McpServersFixture servers) : VirtualTimeTest, 
         await StartAsync(seller);
         var spec = servers.Node("modern-server.mjs", "stdio", "serve");
         await using var http = transport == "http" ? await servers.StartModernAsync("serve") : null;
-        var registration = http is null ? new BridgeRegisterMcpServer(spec.Url, spec.Args, NoSandbox: true) : new(http.Spec.Url);
+        var registration = http is null ? new BridgeRegisterMcpServer(spec.Url, spec.Args, NoSandbox: true, Audience: "public") : new(http.Spec.Url);
 
         var registering = _seller.Api.CallAsync(registration with { Tools = ["wait"], Price = Price, Stateless = true });
         await PollServerAsync(() => Task.FromResult(registering.IsCompleted), isCompleted => isCompleted);
