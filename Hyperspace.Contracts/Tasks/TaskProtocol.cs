@@ -226,7 +226,11 @@ public static class TaskCommands
     /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
     /// <param name="Limit">The maximum number of tasks to return.</param>
     /// <param name="Status">Returns only tasks with this status.</param>
-    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100, WorkStatus? Status = null) : ScopedCommand;
+    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100, WorkStatus? Status = null) : ScopedCommand
+    {
+        /// <summary>Returns only tasks whose ID starts with this string.</summary>
+        public string IdPrefix { get; init; } = "";
+    }
 
     /// <summary>
     /// Creates a plan for a task without starting the task. The plan is written by the language model that the user configured as the planner. Replies with

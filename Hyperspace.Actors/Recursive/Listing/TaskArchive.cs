@@ -85,8 +85,9 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
     {
         var status = list.Status is null ? "$1 IS NULL" : "status = $1";
         var payer = list.SessionId is null ? "$2 IS NULL" : "payer = $2";
-        var filter = $"position < $0 AND {status} AND {payer} ORDER BY position DESC LIMIT {PageRows}";
-        while (Query(filter, before, (int?)list.Status, list.SessionId?.GetLeaf().Value) is [.., var last] page)
+        var prefix = list.IdPrefix.Length == 0 ? "$3 = ''" : "id BETWEEN $3 AND $3 || '~'";
+        var filter = $"position < $0 AND {status} AND {payer} AND {prefix} ORDER BY position DESC LIMIT {PageRows}";
+        while (Query(filter, before, (int?)list.Status, list.SessionId?.GetLeaf().Value, list.IdPrefix) is [.., var last] page)
         {
             before = last.Position;
             foreach (var row in page)

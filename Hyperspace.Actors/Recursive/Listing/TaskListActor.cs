@@ -299,6 +299,7 @@ internal sealed class TaskListActor : JournaledActor
         bool Matches(TaskRow row) =>
             list.Scope.Includes(row.Task.Owner)
             && list.Scope.Owns(row.Task.Tenant)
+            && row.Task.Id.Value.StartsWith(list.IdPrefix, StringComparison.Ordinal)
             && (list.Status is null || row.Task.Status == list.Status)
             && (list.SessionId is not { } session || row.Task.SessionId?.GetLeaf() == session.GetLeaf());
     }
