@@ -64,7 +64,11 @@ public static class PeerExtensions
         services.AddPeerProcess(options);
         getStores ??= () => new StoreManifest();
         services.AddSingleton<FileStore>();
-        services.AddSingleton(s => new PeerStorage(options, getStores) { Files = s.GetRequiredService<FileStore>() });
+        services.AddSingleton(s => new PeerStorage(options, getStores)
+        {
+            Files = s.GetRequiredService<FileStore>(),
+            GetExpiringStores = s.GetServices<IExpiringStore>,
+        });
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddTools(options);
         services.AddInference();

@@ -30,8 +30,16 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
             return null;
         }
 
-        using var file = new BinaryReader(File.OpenRead(path));
-        return file.ReadBytes((int)Math.Min(file.BaseStream.Length, maxBytes));
+        try
+        {
+            using var file = new BinaryReader(File.OpenRead(path));
+            return file.ReadBytes((int)Math.Min(file.BaseStream.Length, maxBytes));
+        }
+        catch (FileNotFoundException) when (!Path.Exists(path))
+        {
+            // Another thread has deleted the file since the check.
+            return null;
+        }
     }
 
     /// <summary>Returns the names of the files in a folder.</summary>
@@ -49,6 +57,22 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
         }
 
         return [];
+    }
+
+    /// <summary>Reads the files in a folder as they are enumerated. A file that changes meanwhile can be missed or returned twice.</summary>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
+    public IEnumerable<(string Name, byte[] Content)> ReadAll(string folder)
+    {
+        if (database is not null)
+        {
+            return ReadRows(folder);
+        }
+
+        return from path in Directory.Exists(GetPath(folder)) ? Directory.EnumerateFiles(GetPath(folder)) : []
+            let name = $"{folder}/{Path.GetFileName(path)}"
+            let content = Read(name)
+            where content is not null
+            select (name, content);
     }
 
     /// <summary>Creates or replaces a file atomically.</summary>
@@ -85,6 +109,21 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
 
     private string GetPath(string name) => Path.Combine(dataDirectory, name);
 
+    private IEnumerable<(string Name, byte[] Content)> ReadRows(string folder)
+    {
+        const string Page = "SELECT name, content FROM hyperspace.files WHERE starts_with(name, $1) AND name > $2 ORDER BY name LIMIT 100";
+        for (var after = ""; ReadPage(after) is [.., var last] page; after = last.Name)
+        {
+            foreach (var file in page)
+            {
+                yield return file;
+            }
+        }
+
+        List<(string Name, byte[] Content)> ReadPage(string after) =>
+            Run(connection => connection.Query(Page, row => (row.GetString(0), row.GetFieldValue<byte[]>(1)), folder + "/", after));
+    }
+
     private void Change(string sql, params object[] parameters)
     {
         try
@@ -99,22 +138,28 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
     }
 
     private T? Query<T>(string sql, params object[] parameters)
-        where T : class
+        where T : class =>
+        Run(connection =>
+        {
+            using var command = connection.Command(sql, parameters);
+            return command.ExecuteScalar() as T;
+        });
+
+    private T Run<T>(Func<Npgsql.NpgsqlConnection, T> query)
     {
         try
         {
-            return PostgresConnection.RetryAsync(() => Task.FromResult(Run())).GetAwaiter().GetResult();
+            return PostgresConnection.RetryAsync(() => Task.FromResult(RunOnce())).GetAwaiter().GetResult();
         }
         catch (Exception e) when (e is System.Data.Common.DbException || PostgresConnection.IsOutage(e))
         {
             throw PostgresConnection.ToDatabaseException(database!.Url, e);
         }
 
-        T? Run()
+        T RunOnce()
         {
             using var connection = PostgresConnection.Open(database!.Url);
-            using var command = connection.Command(sql, parameters);
-            return command.ExecuteScalar() as T;
+            return query(connection);
         }
     }
 }

@@ -32,6 +32,9 @@ public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStor
     /// <summary>The files that retention deletes, or null if the peer is not running.</summary>
     internal FileStore? Files { get; init; }
 
+    /// <summary>Returns the other stores whose records retention deletes.</summary>
+    internal Func<IEnumerable<IExpiringStore>> GetExpiringStores { get; init; } = () => [];
+
     internal StoreManifest Stores => _stores.Value;
 
     /// <summary>Returns the size of each store that exists, largest first. The tables of an unreachable database are omitted.</summary>

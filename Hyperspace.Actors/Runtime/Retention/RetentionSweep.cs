@@ -69,6 +69,11 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
             .ConfigureAwait(false);
         await TryAsync("payments", () => SweepAsync(Journals.Payments, _payments, cutoffs.Ledger, cutoffs.Ledger, cancellationToken)).ConfigureAwait(false);
         await TryAsync("files", () => storage.Files?.ExpireAsync(period, _default.ContainsAsync) ?? Task.CompletedTask).ConfigureAwait(false);
+        foreach (var store in storage.GetExpiringStores())
+        {
+            await TryAsync(store.GetType().Name, () => store.ExpireAsync(period, cancellationToken)).ConfigureAwait(false);
+        }
+
         foreach (var tables in _shrunk.ToList())
         {
             await TryAsync("vacuum", () => ReclaimAsync(tables)).ConfigureAwait(false);

@@ -26,7 +26,7 @@ internal static partial class LedgerExportCommand
                 var summary = await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson);
                 if (summary.IsCompacted)
                 {
-                    Print.Notices($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
+                    Print.Notices($"{Compacted} To keep entries longer, raise --ledger-retention or --max-disk.");
                 }
             }
             catch (Exception e) when (e is CommandException or IOException)

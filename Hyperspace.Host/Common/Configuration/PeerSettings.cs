@@ -413,7 +413,7 @@ internal static class PeerSettings
         Define(
             "ledger-retention",
             RetentionPeriod,
-            "90d",
+            "unlimited",
             "The time after which individual payments are compacted into totals, such as 400d, or 'unlimited'",
             (o, v) => o with { Retention = o.Retention with { Ledger = v } },
             shared: o => o.Retention.Ledger

@@ -63,9 +63,9 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     /// <summary>Waits until this service starts another task for any A2A client.</summary>
     public Task WaitForNextTaskAsync() => Volatile.Read(ref _nextTaskStarted).Task;
 
-    /// <summary>Lists this peer's tasks, newest first.</summary>
-    public async Task<IReadOnlyList<TaskEntry>> ListEntriesAsync(CancellationToken cancellationToken) =>
-        (await AskAsync<TaskList>(new TaskCommands.List(Limit: MaxListedTasks), RequestTimeout, cancellationToken)).Tasks;
+    /// <summary>Lists this peer's tasks whose ID has a prefix, newest first.</summary>
+    public async Task<IReadOnlyList<TaskEntry>> ListEntriesAsync(string idPrefix, CancellationToken cancellationToken) =>
+        (await AskAsync<TaskList>(new TaskCommands.List(Limit: MaxListedTasks) { IdPrefix = idPrefix }, RequestTimeout, cancellationToken)).Tasks;
 
     /// <summary>Returns a task's current state.</summary>
     public Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
@@ -107,7 +107,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
         var contextId = parameters.FindString("contextId");
         var wanted = ParseState(parameters.FindString("status"));
         var after = A2aParameters.ReadTimestamp(parameters, "statusTimestampAfter");
-        var all = (await ListEntriesAsync(cancellationToken))
+        var all = (await ListEntriesAsync(idPrefix: "", cancellationToken))
             .Where(t => string.IsNullOrEmpty(contextId) || BelongsToContext(contextId, t))
             .Where(t => wanted is null || t.Status == wanted)
             .Where(t => after is null || (t.EndedAt ?? t.StartedAt) >= after)

@@ -33,6 +33,7 @@ internal static partial class AgentProtocolEndpoint
     public static IServiceCollection AddAgentProtocol(this IServiceCollection services) =>
         services
             .AddSingleton<ThreadStore>()
+            .AddSingleton<Actors.Runtime.Retention.IExpiringStore, ThreadExpiry>()
             .AddSingleton<ProtocolThreads>()
             .AddSingleton<ProtocolRuns>()
             .AddSingleton<RunStarter>()

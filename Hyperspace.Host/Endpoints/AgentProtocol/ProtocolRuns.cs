@@ -81,8 +81,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
 
         var prefix = threadId is null ? "" : A2aTaskSubmission.GetTaskIdPrefix(threadId);
         var found = new JsonArray();
-        var entries = await tasks.ListEntriesAsync(cancellationToken);
-        foreach (var entry in entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))
+        foreach (var entry in await tasks.ListEntriesAsync(prefix, cancellationToken))
         {
             if (found.Count == limit)
             {
@@ -224,9 +223,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             return ThreadState.Empty;
         }
 
-        var entries = await tasks.ListEntriesAsync(cancellationToken);
-        var runs = await threads.GetRunsAsync(thread, entries, cancellationToken);
-        return runs.TakeWhile(r => r.Id != run.Id).Aggregate(thread.State, (state, r) => state.After(r));
+        var runs = await threads.GetRunsAsync(thread, cancellationToken);
+        return runs.TakeWhile(r => r.Id != run.Id).Aggregate(await threads.GetEarlierStateAsync(thread, cancellationToken), (state, r) => state.After(r));
     }
 
     private static string? FindProgress(TaskView run) => run.Steps.Select(step => step.Progress).LastOrDefault(progress => progress is not null);

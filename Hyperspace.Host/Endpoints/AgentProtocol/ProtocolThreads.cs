@@ -56,7 +56,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     /// <summary>Deletes a thread and cancels its active runs.</summary>
     public async Task<JsonNode?> DeleteAsync(string id, CancellationToken cancellationToken)
     {
-        foreach (var run in FilterByThread(GetRequired(id), await tasks.ListEntriesAsync(cancellationToken)).Where(run => run.EndedAt is null))
+        foreach (var run in (await ListEntriesAsync(GetRequired(id), cancellationToken)).Where(run => run.EndedAt is null))
         {
             await tasks.CancelIfRunningAsync(run.Id, cancellationToken);
         }
@@ -80,10 +80,8 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         var status = body.FindString("status");
         var values = AsObject(body.FindMember("values"));
         var ids = body.FindMember("ids") is { ValueKind: JsonValueKind.Array } filter ? filter.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
-        var entries = await tasks.ListEntriesAsync(cancellationToken);
-        var candidates = store
-            .All.Where(thread => ids is null || ids.Contains(thread.Id))
-            .Where(thread => JsonFilter.Matches(thread.Metadata, ReadMetadata(body)));
+        var metadata = ReadMetadata(body);
+        var candidates = store.Search(thread => (ids is null || ids.Contains(thread.Id)) && JsonFilter.Matches(thread.Metadata, metadata));
         if (status is null && values is null)
         {
             // Without these filters, the skipped threads need not be read.
@@ -99,7 +97,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
                 break;
             }
 
-            var json = await ToJsonAsync(thread, entries, cancellationToken);
+            var json = (await ToJsonAsync(thread, cancellationToken))!;
             var hasStatus = status is null || json["status"]!.ToString() == status;
             if (!hasStatus || !JsonFilter.Matches(json["values"], values))
             {
@@ -136,16 +134,26 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     /// <summary>Returns a thread's current state.</summary>
     public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken)
     {
-        var entries = await tasks.ListEntriesAsync(cancellationToken);
-        var runs = await GetRunsAsync(thread, entries, cancellationToken);
-        return runs.Aggregate(thread.State, (state, run) => state.After(run));
+        var runs = await GetRunsAsync(thread, cancellationToken);
+        return runs.Aggregate(await GetEarlierStateAsync(thread, cancellationToken), (state, run) => state.After(run));
+    }
+
+    /// <summary>Returns a thread's state before its recent runs. Read those runs first, because a new run moves the oldest of them into this state.</summary>
+    public async Task<ThreadState> GetEarlierStateAsync(StoredThread thread, CancellationToken cancellationToken)
+    {
+        var state = thread.State;
+        foreach (var run in (await ListUnwrittenAsync(thread, cancellationToken)).Skip(ThreadLimits.MaxRuns).Reverse())
+        {
+            state = state.After(await tasks.GetAsync(run.Id.Value, cancellationToken));
+        }
+
+        return state;
     }
 
     /// <summary>Returns a thread's recent runs, oldest first. A run is excluded if a client overwrote the thread's state after the run ended.</summary>
-    public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
+    public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, CancellationToken cancellationToken) =>
         await Task.WhenAll(
-            FilterByThread(thread, entries)
-                .Where(run => run.EndedAt is null || run.EndedAt > thread.WrittenAt)
+            (await ListUnwrittenAsync(thread, cancellationToken))
                 .Take(ThreadLimits.MaxRuns)
                 .Reverse()
                 .Select(run => tasks.GetAsync(run.Id.Value, cancellationToken))
@@ -155,8 +163,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     public async Task<TaskView?> GetLastRunAsync(string id, CancellationToken cancellationToken)
     {
         var thread = GetRequired(id);
-        var entries = await tasks.ListEntriesAsync(cancellationToken);
-        var runs = await GetRunsAsync(thread, entries, cancellationToken);
+        var runs = await GetRunsAsync(thread, cancellationToken);
         return runs.LastOrDefault();
     }
 
@@ -174,18 +181,19 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     private static JsonObject? AsObject(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
     // If a deleted thread's id is reused, its old tasks have the same prefix. Exclude them by start time.
-    private static IEnumerable<TaskEntry> FilterByThread(StoredThread thread, IReadOnlyList<TaskEntry> entries)
-    {
-        var prefix = A2aTaskSubmission.GetTaskIdPrefix(thread.Id);
-        return entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal) && t.StartedAt >= thread.CreatedAt);
-    }
+    private async Task<IEnumerable<TaskEntry>> ListEntriesAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        (await tasks.ListEntriesAsync(A2aTaskSubmission.GetTaskIdPrefix(thread.Id), cancellationToken)).Where(task => task.StartedAt >= thread.CreatedAt);
+
+    private async Task<IEnumerable<TaskEntry>> ListUnwrittenAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        (await ListEntriesAsync(thread, cancellationToken)).Where(run => run.EndedAt is null || run.EndedAt > thread.WrittenAt);
 
     // Returns the checkpoints from the given one back to the oldest.
     private async Task<IEnumerable<JsonObject>> GetCheckpointsAsync(string id, string? newestId, CancellationToken cancellationToken)
     {
         var thread = GetRequired(id);
-        List<Checkpoint> all = [new(thread.Id, Run: null, thread.State)];
-        foreach (var run in await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
+        var runs = await GetRunsAsync(thread, cancellationToken);
+        List<Checkpoint> all = [new(thread.Id, Run: null, await GetEarlierStateAsync(thread, cancellationToken))];
+        foreach (var run in runs)
         {
             if (run.Status is WorkStatus.Completed or WorkStatus.InputRequired)
             {
@@ -202,13 +210,10 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         return Enumerable.Range(0, newest + 1).Reverse().Select(step => CreateCheckpoint(thread, all[step], step, step > 0 ? all[step - 1].Id : null));
     }
 
-    private async Task<JsonNode?> ToJsonAsync(StoredThread thread, CancellationToken cancellationToken) =>
-        await ToJsonAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
-
-    private async Task<JsonObject> ToJsonAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken)
+    private async Task<JsonNode?> ToJsonAsync(StoredThread thread, CancellationToken cancellationToken)
     {
-        var runs = await GetRunsAsync(thread, entries, cancellationToken);
-        var state = runs.Aggregate(thread.State, (state, run) => state.After(run));
+        var runs = await GetRunsAsync(thread, cancellationToken);
+        var state = runs.Aggregate(await GetEarlierStateAsync(thread, cancellationToken), (state, run) => state.After(run));
         var last = runs.LastOrDefault();
         var updated = last?.EndedAt > thread.UpdatedAt ? last.EndedAt.Value : thread.UpdatedAt;
         return new JsonObject

@@ -99,9 +99,11 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
             thread = store.Create(threadId, [], ThreadState.Empty);
         }
 
-        var earlier = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
+        var earlier = await threads.GetRunsAsync(thread, cancellationToken);
         var active = earlier.Where(r => r.EndedAt is null).ToList();
-        var state = earlier.Where(r => r.EndedAt is not null).Aggregate(thread.State, (state, r) => state.After(r));
+        var state = earlier
+            .Where(r => r.EndedAt is not null)
+            .Aggregate(await threads.GetEarlierStateAsync(thread, cancellationToken), (state, r) => state.After(r));
         var strategy = body.FindString("multitask_strategy") ?? "enqueue";
         var keepsActive = strategy is "enqueue" or "reject";
 

@@ -74,7 +74,7 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
         while (store.Find(threadId) is { } thread)
         {
             var next = tasks.WaitForNextTaskAsync();
-            var all = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
+            var all = await threads.GetRunsAsync(thread, cancellationToken);
             reported ??= [.. all.SkipLast(1).Where(run => since is null || RunEvents.GetLastSequence(run) <= since).Select(run => run.Id)];
             foreach (var run in all)
             {

@@ -3,16 +3,13 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <summary>Storage limits for Agent Protocol threads.</summary>
 internal static class ThreadLimits
 {
-    /// <summary>The maximum number of stored threads. Above this limit, the least recently updated thread is evicted.</summary>
-    public const int MaxThreads = 1_000;
-
     /// <summary>
     /// The maximum size of the file that stores one Agent Protocol thread, in bytes. The file holds the thread's metadata, client-written state and
     /// clients' answers. Runs are stored separately as tasks.
     /// </summary>
     public const int MaxThreadBytes = 256 * 1024;
 
-    /// <summary>The maximum number of recent runs that a thread's state is computed from.</summary>
+    /// <summary>The number of a thread's recent runs that have a checkpoint in its history. Its state also includes the earlier runs.</summary>
     public const int MaxRuns = 200;
 
     /// <summary>

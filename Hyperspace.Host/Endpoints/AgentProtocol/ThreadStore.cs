@@ -43,7 +43,7 @@ internal sealed record StoredThread(
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values), Answers ?? []);
 }
 
-/// <summary>Stores Agent Protocol threads, one small file per thread.</summary>
+/// <summary>Stores Agent Protocol threads, one small file per thread. No thread stays in memory.</summary>
 internal sealed partial class ThreadStore
 {
     private const string FolderName = "threads";
@@ -54,46 +54,48 @@ internal sealed partial class ThreadStore
     private readonly TimeProvider _time;
     private readonly ILogger<ThreadStore> _log;
     private readonly SmallFiles _files;
-    private readonly Dictionary<string, StoredThread> _threads;
     private readonly List<string> _deletedRuns;
 
-    /// <summary>Loads the stored threads.</summary>
+    /// <summary>Loads the IDs of the deleted runs.</summary>
     public ThreadStore(PeerOptions options, IPeerDirectory directory, TimeProvider time, ILogger<ThreadStore> log)
     {
         _directory = directory;
         _time = time;
         _log = log;
         _files = new SmallFiles(options.DataDirectory, options.Database);
-        _threads = _files
-            .List(FolderName)
-            .Where(name => name.EndsWith(Extension, StringComparison.Ordinal))
-            .Select(Read)
-            .OfType<StoredThread>()
-            .ToDictionary(thread => thread.Id, StringComparer.Ordinal);
         _deletedRuns = [.. Encoding.ASCII.GetString(_files.Read(DeletedRunsFile) ?? []).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)];
     }
 
     /// <summary>Lists the threads folder as part of the data directory.</summary>
     public static StoreManifest Manifest => new(new DataFile(FolderName, DataFileUses.Backup | DataFileUses.Failover, DataFileKind.Folder));
 
-    /// <summary>The threads of the request's scope, most recently updated first.</summary>
-    public IReadOnlyList<StoredThread> All
+    /// <summary>Returns the matching threads of the request's scope, most recently updated first. Only their IDs are held while they are enumerated.</summary>
+    public IEnumerable<StoredThread> Search(Func<StoredThread, bool> matches)
     {
-        get
-        {
-            lock (_gate)
-            {
-                return [.. _threads.Values.Where(IsInScope).OrderByDescending(t => t.UpdatedAt)];
-            }
-        }
+        var found = ReadAll().Where(IsInScope).Where(matches).Select(thread => (thread.Id, thread.UpdatedAt)).ToList();
+        return found.OrderByDescending(thread => thread.UpdatedAt).Select(thread => thread.Id).Distinct().Select(Find).OfType<StoredThread>();
     }
 
     /// <summary>Returns the thread with the given id, or null if it does not exist.</summary>
-    public StoredThread? Find(string id)
+    public StoredThread? Find(string id) => Read(id) is { } thread && IsInScope(thread) ? thread : null;
+
+    /// <summary>Reads the threads of all scopes as they are enumerated.</summary>
+    public IEnumerable<StoredThread> ReadAll() =>
+        _files
+            .ReadAll(FolderName)
+            .Where(file => file.Name.EndsWith(Extension, StringComparison.Ordinal))
+            .Select(file => Parse(file.Name, file.Content))
+            .OfType<StoredThread>();
+
+    /// <summary>Deletes a thread of any scope, unless it has changed since it was read.</summary>
+    public void Expire(StoredThread thread)
     {
         lock (_gate)
         {
-            return _threads.TryGetValue(id, out var thread) && IsInScope(thread) ? thread : null;
+            if (Read(thread.Id)?.UpdatedAt == thread.UpdatedAt)
+            {
+                _files.Delete(GetFilePath(thread.Id));
+            }
         }
     }
 
@@ -113,7 +115,7 @@ internal sealed partial class ThreadStore
         lock (_gate)
         {
             id = (id ?? Guid.CreateVersion7().ToString()).ToLowerInvariant();
-            if (_threads.ContainsKey(id))
+            if (Read(id) is not null)
             {
                 throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.");
             }
@@ -147,7 +149,6 @@ internal sealed partial class ThreadStore
             if (Find(id) is not null)
             {
                 _files.Delete(GetFilePath(id));
-                _threads.Remove(id);
             }
         }
     }
@@ -178,11 +179,15 @@ internal sealed partial class ThreadStore
 
     private bool IsInScope(StoredThread thread) => _directory.GetRequestScope() is var scope && scope.Includes(new(thread.Owner)) && scope.Owns(thread.Tenant);
 
-    private StoredThread? Read(string file)
+    // The ID becomes a path, and some file systems ignore its case.
+    private StoredThread? Read(string id) =>
+        Guid.TryParseExact(id, "D", out var uuid) && id == uuid.ToString() && _files.Read(GetFilePath(id)) is { } json ? Parse(GetFilePath(id), json) : null;
+
+    private StoredThread? Parse(string file, byte[] json)
     {
         try
         {
-            return JsonSerializer.Deserialize<StoredThread>(_files.Read(file));
+            return JsonSerializer.Deserialize<StoredThread>(json);
         }
         catch (JsonException e)
         {
@@ -210,14 +215,6 @@ internal sealed partial class ThreadStore
         }
 
         _files.Write(GetFilePath(thread.Id), bytes);
-        _threads[thread.Id] = thread;
-        if (_threads.Count > ThreadLimits.MaxThreads)
-        {
-            var oldest = _threads.Values.MinBy(t => t.UpdatedAt)!.Id;
-            _threads.Remove(oldest);
-            _files.Delete(GetFilePath(oldest));
-        }
-
         return thread;
     }
 

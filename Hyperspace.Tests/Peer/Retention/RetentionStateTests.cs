@@ -8,7 +8,7 @@ public class RetentionStateTests
 {
     private const int Day = 24;
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private RetentionOptions _options = new();
+    private RetentionOptions _options = new() { Ledger = TimeSpan.FromDays(90) };
     private RetentionState _state = new(Start);
     private int _hour;
 

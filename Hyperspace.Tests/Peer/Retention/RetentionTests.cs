@@ -63,7 +63,11 @@ public class RetentionTests
     internal static async Task RunFourMonthsAsync(DatabaseOptions? database, string traceStore)
     {
         await using var network = TestNetwork.OnRealTime();
-        var (buyer, seller, tool) = await network.StartTradeAsync(payer: options => options with { Database = database });
+        var retention = new RetentionOptions { Ledger = TimeSpan.FromDays(90) };
+        var (buyer, seller, tool) = await network.StartTradeAsync(
+            payer: options => options with { Database = database, Retention = retention },
+            payee: options => options with { Retention = retention }
+        );
         tool.Padding = 10_000;
         await buyer.CallAsync("memory.store", new { content = "Airships float." });
         await buyer.CallAsync("lessons.add", new { text = "Check the wind first." });

@@ -177,7 +177,7 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
     public async Task Closed_channel_is_deleted_but_its_debt_remains_and_it_cannot_be_replayed()
     {
         await using var network = TestNetwork.OnRealTime(usesTcp: true);
-        var payee = await network.StartAsync("payee");
+        var payee = await network.StartAsync("payee", options => options with { Retention = new() { Ledger = TimeSpan.FromDays(90) } });
         await payee.SellCountAsync();
         await using var stranger = await HostilePeer.StartAsync();
         var seller = await stranger.Switch.DialAsync(Multiaddr.Parse(payee.Address));
