@@ -73,6 +73,7 @@ public static class PeerExtensions
         services.AddTools(options);
         services.AddInference();
         services.AddTasks(options);
+        services.AddSingleton<Guard.IWorkEraser, WorkEraser>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(s =>

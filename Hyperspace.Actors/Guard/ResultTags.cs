@@ -15,4 +15,7 @@ internal static class ResultTags
     /// <summary>Returns a hash of a call's idempotency key. Each peer and each tenant chooses its own keys.</summary>
     public static ByteString Compute(string buyer, ProjectScope scope, string key) =>
         ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes($"{buyer}\0{scope.Tenant}\0{key}")), 0, PaidOutcomes.TagBytes);
+
+    /// <summary>Returns the tag of a call that a run finds through its session's trace. This tag never leaves the peer.</summary>
+    public static ByteString ForReservation(string reservationId) => Compute(buyer: "", ProjectScope.Unrestricted, reservationId);
 }

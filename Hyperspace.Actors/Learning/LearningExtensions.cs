@@ -171,7 +171,7 @@ public static class LearningExtensions
         {
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
-        services.AddSingleton<IRunTraces, RunTraces>();
+        services.AddSingleton<IRunTraces, RunTraces>().AddSingleton<RunWorkEraser>();
         services.AddSingleton<RunRestorer>().AddSingleton<RunRecorder>().AddSingleton<ExampleRecorder>().AddSingleton<RecentWording>();
         services.AddSingleton<TaskRecorder>().AddSingleton<UnreviewedTasks>().AddSingleton<FeedbackIntake>();
         services.AddSingleton<TaskPlaybooks>().AddSingleton<ITaskPlaybooks>(s => s.GetRequiredService<TaskPlaybooks>());
@@ -198,6 +198,8 @@ public static class LearningExtensions
             s.GetRequiredService<RunCopies>(),
             s.GetRequiredService<RunEffects>(),
             s.GetRequiredService<IRunTraces>(),
+            s.GetRequiredService<RunWorkEraser>(),
+            s.GetRequiredService<TaskRecorder>(),
             s.GetRequiredService<FeedbackRecords>(),
             s.GetServices<IErasureParticipant>(),
             Runs(s)

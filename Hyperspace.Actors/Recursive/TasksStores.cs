@@ -39,7 +39,7 @@ public static class TasksStores
             ? TaskActor.GetPersistenceId(task.Value)
             : null;
 
-    private static Task<bool> ExpireAsync(IReadOnlyActorRegistry registry, IdleEntity idle, CancellationToken cancellationToken)
+    internal static Task<bool> ExpireAsync(IReadOnlyActorRegistry registry, IdleEntity idle, CancellationToken cancellationToken)
     {
         var id = new TaskId(idle.Id);
         var listed = idle with { DeleteAsync = UnlistAndDeleteAsync };

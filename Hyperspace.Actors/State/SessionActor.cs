@@ -50,7 +50,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly DeferredSessions _deferredSessions = DeferredSessions.For(Context.System);
     private readonly GroupCommit<ISessionEvent> _commits = new();
     private readonly TaskReports _taskReports = new();
+    private readonly List<IActorRef> _awaitingErasure = [];
     private SessionState? _state;
+    private int _savingSnapshots;
     private TimeSpan _lastUsedAt;
     private bool _isStopping;
     private bool _syncsNextWrite;
@@ -86,6 +88,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 new Refusal(ErrorCodes.SessionNotFound, $"Session '{id}' was deleted after its retention period. Begin a new session.")
             )
         );
+        Command<EraseSteps>(OnErase);
         Command<ISessionMessage>(OnMessage);
         Command<Synced>(OnSynced);
         Command<PollPayment>(OnPollPayment);
@@ -133,6 +136,32 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
         // The state includes the rejected event, so it must be recovered from the journal.
         StopAfterJournalFailure();
+    }
+
+    protected override void OnSnapshotFinished()
+    {
+        _savingSnapshots--;
+        ConfirmErasures();
+    }
+
+    private void OnErase(EraseSteps erase)
+    {
+        var sender = Sender;
+        _state = _state is null ? null : new TraceErasure(erase).Apply(_state);
+        _commits.Defer(() =>
+        {
+            _awaitingErasure.Add(sender);
+            ConfirmErasures();
+        });
+    }
+
+    private void ConfirmErasures()
+    {
+        if (_savingSnapshots == 0)
+        {
+            _awaitingErasure.ForEach(sender => sender.Tell(Akka.Done.Instance));
+            _awaitingErasure.Clear();
+        }
     }
 
     private void Reply(object reply) => _commits.Reply(Sender, reply);
@@ -355,6 +384,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(size + (state.Accounts.Count * EventsPerAccount));
         if (isSnapshotDue)
         {
+            _savingSnapshots++;
+
             // The snapshot includes the running free operations, so their reservations must precede it in the journal.
             events.AddRange(_deferredReservations.Values);
             _deferredReservations.Clear();

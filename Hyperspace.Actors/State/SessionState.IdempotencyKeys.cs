@@ -227,7 +227,8 @@ internal sealed partial record SessionState
     private KeptAnswer? ToStoredResult(KeptAnswer? result) =>
         result is not null && (ServesEndUsers || result.CalculateSize() > SessionLimits.MaxCachedResultBytes) ? ToReceiptOnly(result) : result;
 
-    private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
+    /// <summary>Returns a cached result without its outcome.</summary>
+    public static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
 
     /// <summary>Returns the size of a cached result in bytes, as counted against <see cref="SessionLimits.MaxResultCacheBytes"/>.</summary>
     public static int GetResultBytes(KeptAnswer? result) => result?.Outcome?.CalculateSize() ?? result?.EncryptedOutcome.Length ?? 0;

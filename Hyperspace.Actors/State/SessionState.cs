@@ -264,7 +264,7 @@ internal sealed partial record SessionState
     // A task derives its session's context from the current limits, which an upgrade can change.
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
         (begin.AgentId, begin.Max, begin.MaxTokens) == (Begun.AgentId, Begun.Max, Begun.MaxTokens)
-        && (begin.Context == Begun.Context || TaskCommands.FindOwner(Begun.Id) is not null)
+        && (begin.Context == Begun.Context || Begun.Context == TraceErasure.ErasedJson || TaskCommands.FindOwner(Begun.Id) is not null)
             ? SessionDecision.NoChange
             : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 

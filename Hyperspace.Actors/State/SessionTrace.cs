@@ -67,6 +67,12 @@ internal sealed record SessionTrace
         return index < Dropped ? next with { Unsettled = Unsettled.SetItem(index, TraceText.DropText(step)) } : next.SetStep(step).DropOldText();
     }
 
+    /// <summary>Replaces steps with copies that have less text and the same cost.</summary>
+    public SessionTrace ReplaceText(IEnumerable<TraceStep> steps) =>
+        steps.Aggregate(this, (trace, step) =>
+            step.Index < Dropped ? trace with { Unsettled = trace.Unsettled.SetItem(step.Index, step) } : trace.SetStep(step)
+        );
+
     /// <summary>Replaces the total of a settled task with the totals of its own trace, which name the payees.</summary>
     public SessionTrace Itemize(string task, SessionTrace items)
     {

@@ -40,6 +40,20 @@ internal sealed partial record TaskTally
         };
     }
 
+    /// <summary>Returns the totals without the error of a failed task. A group that other tasks share has no value that is only this task's.</summary>
+    public TaskTally EraseReason(TraceStep task)
+    {
+        var pattern = GetPattern(ToGroup(task).Reason);
+        if (Failures.GetValueOrDefault(pattern) is not { } group)
+        {
+            return this;
+        }
+
+        var others = group.Count > 1 ? Failures.SetItem(pattern, group with { Count = group.Count - 1 }) : Failures.Remove(pattern);
+        var reason = ErrorText.Format(ErrorText.GetKnownCode(group.Reason), TraceText.ErasedPlaceholder);
+        return (this with { Failures = others }).Put(new(reason, 1, task.Workers));
+    }
+
     private static string GetPattern(string reason) => Values().Replace(reason, Varies);
 
     private static FailureGroup Merge(FailureGroup known, FailureGroup added)

@@ -14,6 +14,9 @@ internal static class TraceText
     /// <summary>The placeholder that replaces an input or output after the retention period.</summary>
     public const string ExpiredPlaceholder = "[deleted after the retention period]";
 
+    /// <summary>The placeholder that replaces the text of an erased run's step.</summary>
+    public const string ErasedPlaceholder = "[erased]";
+
     private const int MaxRecoveredLineBytes = 320;
 
     /// <summary>Truncates the text of one step to the size limits.</summary>
@@ -48,7 +51,8 @@ internal static class TraceText
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
 
     /// <summary>Returns the UTF-8 size of a string, or 0 for null and for a placeholder.</summary>
-    public static int GetByteCount(string? text) => text is null or OmittedPlaceholder or ExpiredPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
+    public static int GetByteCount(string? text) =>
+        text is null or OmittedPlaceholder or ExpiredPlaceholder or ErasedPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
 
     /// <summary>
     /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes

@@ -46,7 +46,7 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
     // The hash is replaced too, because it would confirm a guess of the text.
     private const string EraseText = $"""
         UPDATE entries SET summary = '(deleted)', hash = random()
-        WHERE kind IN ('{SharedKinds.Note}', '{SharedKinds.Run}', '{SharedKinds.Lesson}', '{SharedKinds.Vote}')
+        WHERE kind IN ('{SharedKinds.Note}', '{SharedKinds.Run}', '{SharedKinds.Lesson}', '{SharedKinds.Vote}', '{SharedKinds.Call}')
           AND (id IN (SELECT value FROM json_each($0)) OR summary IN (SELECT value FROM json_each($1)))
         """;
 
@@ -94,7 +94,7 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         return _database.Read(file => file.Query(Select, ToEntry, filter.Kind ?? "", hidden, since, to, filter.Text ?? "", filter.Limit, filter.Offset));
     }
 
-    /// <summary>Erases the summary of each note, run, lesson or vote that matches one of the given IDs or summaries.</summary>
+    /// <summary>Erases the summary of each note, run, lesson, vote or call that matches one of the given IDs or summaries.</summary>
     public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
     {
         var erased = _database.Write(file =>

@@ -19,7 +19,11 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <param name="Circles">The circles whose members delete theirs.</param>
 /// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
 /// <param name="Lessons">The lessons that came from this peer's erased runs, in their new stages.</param>
-public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<LessonInfo> Lessons);
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<LessonInfo> Lessons)
+{
+    /// <summary>Whether a task of these runs stays until its payments are settled.</summary>
+    public bool HasUnsettledTask { get; init; }
+}
 
 /// <summary>Erases runs and end users, at this peer and at its circles' members. Only the leader has this service. This type is thread-safe.</summary>
 public sealed class RunEraser
@@ -35,12 +39,19 @@ public sealed class RunEraser
 
     private static readonly Refusal UserErased = new(ErrorCodes.NotFound, "Nothing was saved, because the user was erased meanwhile. Do not send it again.");
 
+    private static readonly Refusal Unsettled = new(
+        ErrorCodes.Conflict,
+        "The task was not deleted, because it is running or its payments are not settled. Cancel it or wait for it, then erase it again."
+    );
+
     private readonly string _self;
     private readonly IRunStore _store;
     private readonly RunInventory _runs;
     private readonly RunCopies _copies;
     private readonly RunEffects _effects;
     private readonly IRunTraces _traces;
+    private readonly RunWorkEraser _work;
+    private readonly TaskRecorder _tasks;
     private readonly FeedbackRecords _sealed;
     private readonly IEnumerable<IErasureParticipant> _participants;
     private readonly RecordExchange _records;
@@ -52,6 +63,8 @@ public sealed class RunEraser
         RunCopies copies,
         RunEffects effects,
         IRunTraces traces,
+        RunWorkEraser work,
+        TaskRecorder tasks,
         FeedbackRecords feedback,
         IEnumerable<IErasureParticipant> participants,
         TrajectoryServices services
@@ -63,6 +76,8 @@ public sealed class RunEraser
         _copies = copies;
         _effects = effects;
         _traces = traces;
+        _work = work;
+        _tasks = tasks;
         _sealed = feedback;
         _participants = participants;
         _records = services.Records;
@@ -102,15 +117,18 @@ public sealed class RunEraser
             return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = confirmations.Contains(0) };
         });
 
-    /// <summary>Deletes one of this peer's runs and its feedback, and retracts its copy.</summary>
+    /// <summary>Deletes one of this peer's runs or tasks and its feedback, and retracts its copy.</summary>
     public Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope) =>
         RunFile.GuardAsync<RunsErased>(async () =>
         {
+            var task = TaskRecorder.IsTaskId(runId) ? runId : null;
             runId = _runs.ToRunId(runId);
             await PrepareAsync(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
             if (await _runs.FindOwnAsync(runId, scope).ConfigureAwait(false) is not { } run)
             {
-                return new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.");
+                return task is null
+                    ? new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.")
+                    : await EraseUnratedTaskAsync(task, scope).ConfigureAwait(false);
             }
 
             if (await WithdrawFromWorkerAsync(run).ConfigureAwait(false) is { } unsent)
@@ -207,6 +225,39 @@ public sealed class RunEraser
         return _sealed.PublishAsync([.. requests]);
     }
 
+    private async Task<Reply<RunsErased>> EraseUnratedTaskAsync(string taskId, ProjectScope scope)
+    {
+        var read = await _tasks.ReadAsync(taskId, stepId: null, scope, isReview: false).ConfigureAwait(false);
+        if (read.Value is not { EndedAt: not null })
+        {
+            return read.Refusal ?? Unsettled;
+        }
+
+        if (await _work.EraseTaskAsync(new(taskId)).ConfigureAwait(false) is not { } runs)
+        {
+            return Unsettled;
+        }
+
+        var erased = await EraseRunsOfTasksAsync(runs).ConfigureAwait(false);
+        return erased.IsRefused ? erased : erased.Value with { Runs = erased.Value.Runs + 1 };
+    }
+
+    private async Task<Reply<RunsErased>> EraseRunsOfTasksAsync(List<LoggedRun> runs)
+    {
+        List<RunRated> changes = [];
+        foreach (var run in runs)
+        {
+            if (await WithdrawFromWorkerAsync(run).ConfigureAwait(false) is { } unsent)
+            {
+                return unsent;
+            }
+
+            changes.AddRange(await _store.EraseAsync(run.Locator).ConfigureAwait(false));
+        }
+
+        return changes.Count == 0 ? new RunsErased(0, Circles: [], IsWaiting: false, Lessons: []) : await CompleteErasureAsync(changes).ConfigureAwait(false);
+    }
+
     // A neutral rating without a correction ends the lessons that the worker's peer drew from the task's feedback.
     private async Task<Refusal?> WithdrawFromWorkerAsync(LoggedRun run)
     {
@@ -287,7 +338,20 @@ public sealed class RunEraser
         await _sealed.PublishAsync([.. requests]).ConfigureAwait(false);
         await _traces.EraseResultsAsync(changes.SelectMany(change => change.ResultTags)).ConfigureAwait(false);
         var lessons = await _traces.WithholdLessonsAsync(changes).ConfigureAwait(false);
-        await _store.MarkCompletedAsync(changes).ConfigureAwait(false);
-        return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons) : refusal;
+        var (unfinished, taskRuns) = await _work.EraseAsync(changes).ConfigureAwait(false);
+        var ofTasks = await EraseRunsOfTasksAsync(taskRuns).ConfigureAwait(false);
+        if (ofTasks.Value is not { } more)
+        {
+            return ofTasks;
+        }
+
+        await _store.MarkCompletedAsync([.. changes.ExceptBy(unfinished.Select(change => change.PendingId), change => change.PendingId)]).ConfigureAwait(false);
+        var erased = more with
+        {
+            Runs = more.Runs + changes.Count(change => change.IsErased),
+            Lessons = [.. more.Lessons.UnionBy(lessons, lesson => lesson.Id)],
+            HasUnsettledTask = more.HasUnsettledTask || unfinished.Count > 0,
+        };
+        return refusal is null ? erased : refusal;
     }
 }

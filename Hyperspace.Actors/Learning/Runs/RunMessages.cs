@@ -12,6 +12,9 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
     /// <summary>The <see cref="Guard.ResultTags"/> of an erased run's calls to the network's tools.</summary>
     public IReadOnlyList<ByteString> ResultTags { get; init; } = [];
 
+    /// <summary>The links to an erased run's trace steps and task, or null.</summary>
+    public Journal.RunWork? Work { get; init; }
+
     /// <summary>The ID under which the store lists an erasure's change as pending, or null for any other change.</summary>
     public string? PendingId { get; init; }
 

@@ -498,6 +498,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             IsErased = change.IsErased,
             IsWithdrawn = change.IsWithdrawn,
             ResultTags = { change.ResultTags },
+            Work = change.Work,
         };
         file.Execute("INSERT INTO pending_erasures VALUES ($0, $1)", id, pending.ToByteArray());
         return change with { PendingId = id };
@@ -647,6 +648,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             ExampleId = pending.ExampleId.Length > 0 ? pending.ExampleId : null,
             IsWithdrawn = pending.IsWithdrawn,
             ResultTags = [.. pending.ResultTags],
+            Work = pending.Work,
         };
     }
 
@@ -760,7 +762,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.EraseTraces();
         MarkErased(file, run.Locator);
         var content = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", run.Number) as byte[] ?? []);
-        return Delete(file, run) with { ResultTags = [.. content.ResultTags] };
+        return Delete(file, run) with { ResultTags = [.. content.ResultTags], Work = RunSteps.Describe(content, run.RecordedAt.ToUnixTimeMilliseconds()) };
     }
 
     // A playbook keeps its latest version. A comparison keeps the days before its latest count.

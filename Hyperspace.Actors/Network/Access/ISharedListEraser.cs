@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Network.Access;
 /// </summary>
 public interface ISharedListEraser
 {
-    /// <summary>Erases the text of notes or runs, by envelope ID.</summary>
+    /// <summary>Erases the text of notes or runs by envelope ID, and of calls by request ID.</summary>
     void EraseRecords(IReadOnlyList<string> ids);
 
     /// <summary>Erases the text of lessons.</summary>

@@ -290,8 +290,8 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
-    /// <summary>Deletes the files of erased calls, unless a task or another call has used them too.</summary>
-    internal async Task EraseAsync(IEnumerable<FileHolder> calls)
+    /// <summary>Deletes the files of erased calls and tasks, unless another task or call has used them too.</summary>
+    internal async Task EraseAsync(IEnumerable<FileHolder> holders)
     {
         if (_database is null && !Directory.Exists(Folder))
         {
@@ -299,8 +299,8 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
 
         const string IsErased = "holder IN (SELECT value FROM json_each($0))";
-        const string Unused = $"SELECT hash FROM holders WHERE holder GLOB '{FileHolder.CallPrefix}*' GROUP BY hash HAVING min({IsErased})";
-        var erased = System.Text.Json.JsonSerializer.Serialize(calls.Select(call => call.Value));
+        const string Unused = $"SELECT hash FROM holders WHERE holder GLOB '{FileHolder.CallPrefix}*' OR {IsErased} GROUP BY hash HAVING min({IsErased})";
+        var erased = System.Text.Json.JsonSerializer.Serialize(holders.Select(holder => holder.Value));
         lock (_gate)
         {
             Load();

@@ -119,6 +119,9 @@ internal abstract class ToolCall : IDisposable
     protected string ConversationTag =>
         field ??= FindConversation() is { } id ? Services.Peer.Identity.DeriveConversationId(Command.Scope.Audience, Command.Scope.Tenant, id) : "";
 
+    // The tag by which an erasure finds this peer's copies of the call's result and files.
+    private ByteString LocalTag => ResultTag.IsEmpty ? ResultTags.ForReservation(Reservation.Id) : ResultTag;
+
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 
     /// <summary>Creates a call, which is a stream if it has a reader. Returns a refusal if the command is invalid or the tool is outside its scope.</summary>
@@ -328,7 +331,7 @@ internal abstract class ToolCall : IDisposable
     protected KeptAnswer Store(ToolOutcome outcome, PaymentAccepted? receipt)
     {
         var stored = new KeptAnswer { Receipt = receipt };
-        outcome.Tag = ResultTag;
+        outcome.Tag = LocalTag;
 
         if (outcome.CalculateSize() <= ToolResultCache.LargeThresholdBytes && !IsSecret(outcome))
         {
@@ -417,13 +420,14 @@ internal abstract class ToolCall : IDisposable
         if (reply.Value is not { Ok: true } result || Command.IsTaskStep)
         {
             // A task grants the files of its steps itself. An erasure must also reach the input of a failed call, whose own error comes first.
-            _ = await store.GrantAsync(ResultTag.IsEmpty || Command.CancelsEarlierCall ? [] : InputFiles, FileHolder.Call(ResultTag)).ConfigureAwait(false);
+            var holdsInput = !Command.CancelsEarlierCall && !(Command.IsTaskStep && ResultTag.IsEmpty);
+            _ = await store.GrantAsync(holdsInput ? InputFiles : [], FileHolder.Call(LocalTag)).ConfigureAwait(false);
             return reply;
         }
 
         var files = FileRef.FindAll(result.Structured);
         var used = Command.CancelsEarlierCall ? files : [.. InputFiles, .. files];
-        if (await store.GrantAsync(used, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false) is { } failure)
+        if (await store.GrantAsync(used, FileHolder.For(Command.Scope), FileHolder.Call(LocalTag)).ConfigureAwait(false) is { } failure)
         {
             return Append(failure, RetryAdvice);
         }
@@ -433,7 +437,7 @@ internal abstract class ToolCall : IDisposable
             return ExplainExpired(result.Cost);
         }
 
-        return await FileBlocks.CompleteAsync(store, result, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false);
+        return await FileBlocks.CompleteAsync(store, result, FileHolder.For(Command.Scope), FileHolder.Call(LocalTag)).ConfigureAwait(false);
     }
 
     private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()

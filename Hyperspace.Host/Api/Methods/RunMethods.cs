@@ -220,6 +220,11 @@ internal sealed class RunMethods(
             yield return "Tokens' runs at a member where several tenants have this ID, because it may name several people. Repeat with --task-type TYPE.";
         }
 
+        if (erased.HasUnsettledTask)
+        {
+            yield return "A task whose payments are not settled. The peer deletes it within an hour after they are.";
+        }
+
         if (keptLessons.Count > 0)
         {
             yield return $"Lessons that cite these runs, because they are retired, or also rest on other runs or a person: {string.Join(", ", keptLessons)}.";
@@ -232,7 +237,7 @@ internal sealed class RunMethods(
 
         yield return "Amounts and receipts of tool calls, and the hashed word counts that rank tools, because they hold no text.";
         yield return "Runs that have not ended, and paid results that no stored run lists, because neither is linked to a user. Retention deletes them.";
-        yield return "Lessons whose runs have expired, notes, tasks, and calls that were made without the middleware, because they name no user.";
+        yield return "Lessons whose runs have expired, notes, other tasks, and sellers' copies of calls without the middleware, because they name no user.";
         yield return "Earlier backups, PostgreSQL's logs and dead rows, and the copies of model providers, tools' backends and peers outside the circle, "
             + "because this peer cannot reach them.";
     }

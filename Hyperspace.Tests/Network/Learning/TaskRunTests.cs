@@ -50,7 +50,7 @@ public sealed class TaskRunTests : TaskLearningTest
         await Network.PollAsync(() => Buyer.CallAsync(new PlaybookShow(TaskType)), shown => shown.Lessons.Count == 0);
         Assert.Null(Assert.Single(Assert.Single(await Member.CallAsync(new RunsList(TaskType))).Feedback!).Correction);
         Assert.Null((await Buyer.CallAsync(new ReviewNext())).Run);
-        Assert.Contains("erased", (await CorrectAsync(task)).Hint);
+        Assert.Equal(ErrorCodes.NotFound, await CorrectAsync(task).ErrorCodeAsync());
         Assert.Empty(await Buyer.CallAsync(new RunsList(TaskType)));
     }
 

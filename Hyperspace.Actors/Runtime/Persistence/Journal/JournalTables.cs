@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 internal sealed record OldEvents(string PersistenceId, long FirstDeletable, long LastOld, long Last, long LastOrdering, long Snapshot);
 
 /// <summary>
-/// Reads and deletes the rows of a journal for retention. The SQL is valid in SQLite and PostgreSQL. Writes are small, so they never hold a lock
+/// Reads and deletes the rows of a journal for retention and erasure. The SQL is valid in SQLite and PostgreSQL. Writes are small, so they never hold a lock
 /// that makes a payment fail.
 /// </summary>
 /// <param name="serialization">The serializers of the events and snapshots.</param>
@@ -32,6 +32,13 @@ internal abstract class JournalTables(Serialization serialization, string events
     /// <summary>Returns whether a persistence id has events.</summary>
     public async Task<bool> ContainsAsync(string id) =>
         await QueryAsync($"SELECT 1 FROM {events} WHERE persistence_id = $1 LIMIT 1", _ => true, id).ConfigureAwait(false) is [_];
+
+    /// <summary>Returns the sequence number of a persistence id's last event, or 0 if it has none.</summary>
+    public async Task<long> GetLastSequenceNrAsync(string id) =>
+        (
+            await QueryAsync($"SELECT coalesce(max(sequence_number), 0) FROM {events} WHERE persistence_id = $1", row => row.GetInt64(0), id)
+                .ConfigureAwait(false)
+        )[0];
 
     /// <summary>
     /// Returns up to <paramref name="limit"/> persistence ids that have events at or before a journal position. The ids are ordered by the last of those
@@ -75,6 +82,42 @@ internal abstract class JournalTables(Serialization serialization, string events
             id,
             after
         );
+
+    /// <summary>Reads all stored events of a persistence id, one page at a time.</summary>
+    public async IAsyncEnumerable<List<(long SequenceNr, object Event)>> ReadPagesAsync(string id)
+    {
+        for (var after = 0L; await ReadEventsAsync(id, after).ConfigureAwait(false) is [.., var last] page; after = last.SequenceNr)
+        {
+            yield return page;
+        }
+    }
+
+    /// <summary>Replaces the events and snapshots of a persistence id in place. The function must keep each value's type.</summary>
+    public async Task RewriteAsync(string id, Func<object, object> rewrite)
+    {
+        await foreach (var page in ReadPagesAsync(id).ConfigureAwait(false))
+        {
+            await UpdateAsync($"UPDATE {events} SET message = $3 WHERE persistence_id = $1 AND sequence_number = $2 AND NOT deleted", page)
+                .ConfigureAwait(false);
+        }
+
+        var select = $"SELECT sequence_number, snapshot, manifest, serializer_id FROM {snapshots} WHERE persistence_id = $1";
+        var saved = await QueryAsync(select, ReadPayload, id).ConfigureAwait(false);
+        await UpdateAsync($"UPDATE {snapshots} SET snapshot = $3 WHERE persistence_id = $1 AND sequence_number = $2", saved).ConfigureAwait(false);
+
+        Task UpdateAsync(string update, List<(long SequenceNr, object Value)> rows)
+        {
+            var changed =
+                from row in rows
+                let value = rewrite(row.Value)
+                where !value.Equals(row.Value)
+                select (update, new object[] { id, row.SequenceNr, JournalPayload.Serialize(serialization, value).Bytes });
+            return changed.ToArray() is [_, ..] statements ? WriteAsync(statements) : Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Puts the earlier writes on disk, and overwrites the remains of deleted and replaced rows as far as the database allows.</summary>
+    public virtual Task EraseRemainsAsync() => Task.CompletedTask;
 
     /// <summary>Saves a snapshot and deletes the earlier ones.</summary>
     public Task SaveSnapshotAsync(string id, long sequenceNr, object snapshot, DateTimeOffset now)

@@ -36,6 +36,8 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
         });
     }
 
+    public override Task EraseRemainsAsync() => _store.WriteAsync(_ => _store.Erase());
+
     public override async Task<long> GetFreeBytesAsync() => (await QueryAsync(SqliteFile.FreeBytesQuery, row => row.GetInt64(0)).ConfigureAwait(false))[0];
 
     protected override Task<List<T>> QueryAsync<T>(string sql, Func<DbDataReader, T> read, params object[] parameters) =>
