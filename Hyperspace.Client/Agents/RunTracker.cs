@@ -97,7 +97,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private const int MaxTextLength = 15_000;
     private const int MaxSystemLength = 200_000;
     private const int MaxRunLength = 500_000;
-    private const int MaxCorrectionLength = 1000;
+    private const int MaxCorrectionLength = 16_000;
     private const int MaxMatchedLength = 2000;
     public static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
 
