@@ -136,13 +136,15 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
                 Track = worker.IsTrusted ? null : worker.Track,
                 IsUntried = !worker.HasFailedStep,
                 IsExpensive = IsExpensive(worker),
-                AwaitsRating = worker.IsUnrated && all.Exists(rival => rival.Price > worker.Price && IsPassedOver(rival)),
+                AwaitsRating = AwaitsRating(worker, all, best),
             };
-
-        bool IsPassedOver(WorkerRecord rival) => rival is { Delivers: true, HasLeft: false } && !best.Contains(rival) && !IsMostlyWrong(rival);
 
         bool IsExpensive(WorkerRecord worker) => worker.IsTrusted ? IsOverpriced(worker, usualPrice) : IsUndercut(worker, prices.FirstOrDefault(), lowestPrice);
     }
+
+    private bool AwaitsRating(WorkerRecord worker, List<WorkerRecord> all, List<WorkerRecord> best) =>
+        worker.IsUnrated
+        && all.Exists(rival => rival is { Delivers: true, HasLeft: false } && rival.Price > worker.Price && !best.Contains(rival) && !IsMostlyWrong(rival));
 
     private List<WorkerCandidate> ReturnToInterrupted(List<WorkerCandidate> ranked)
     {
