@@ -368,7 +368,7 @@ class AgentGuidance(Record):
     instructions: str
     """The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run."""
     allowed: bool
-    """Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or does not exist."""
+    """Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or is unknown."""
     warnings: List[str]
     """Messages to log for the developer."""
     max_cost: Optional[float]
@@ -538,7 +538,7 @@ class BridgedTools(Record):
     note: Optional[str]
     """Instructions for offering the available tools. Present only if the request listed no tools."""
     warning: Optional[str]
-    """A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise."""
+    """A warning if the server has no sandbox, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise."""
 
 
 class Budget(Record):
@@ -1288,7 +1288,7 @@ class IncomingCall(Record):
     trust: str
     """The caller's current relation to this peer: "own", "circle", "trusted" or "stranger"."""
     arguments: str
-    """The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input."""
+    """The first 8 KiB of the tool's arguments, or empty for a model. Treat them as untrusted input."""
     input_tokens: int
     """The number of a model's prompt tokens, or 0 for a tool."""
     output_tokens: int

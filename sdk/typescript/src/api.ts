@@ -2,7 +2,7 @@
 
 /** Options for a single call. */
 export interface CallOptions {
-  /** Stops waiting. A tool call is also stopped and refunded. A task continues and is paid: use recursive.cancel or state.cancel. */
+  /** Stops waiting. It stops and refunds a tool call, and cancels an awaited task that has no idempotency key. */
   signal?: AbortSignal
   /** The time for which this call waits for an unreachable peer, in milliseconds. Default: the client's. */
   connectTimeoutMs?: number
@@ -690,9 +690,9 @@ export interface BridgeRegisterMCPServerParams {
   allowRead?: string[] | null | undefined
   /** The absolute paths of the files and folders that a stdio server may read and write in its sandbox. */
   allowWrite?: string[] | null | undefined
-  /** Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys. Default: false. */
+  /** Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys. Where no sandbox is available, it is required for grants and for any audience but "private". Default: false. */
   noSandbox?: boolean | null | undefined
-  /** The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
+  /** The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. A stdio server without a sandbox defaults to private. */
   audience?: string | null | undefined
   /** The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args. */
   name?: string | null | undefined
@@ -946,7 +946,7 @@ export interface LearningFeedbackParams {
   runId: string
   /** True or false, or a number from 0 (failed) to 1 (accepted). */
   reward: unknown
-  /** A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept. */
+  /** A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused. */
   correction?: unknown
   /** "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval. Default: "user". */
   by?: "user" | "reviewer" | null | undefined
@@ -1634,7 +1634,7 @@ export interface RecursiveRateParams {
   reward: number
   /** The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task. */
   stepId?: string | null | undefined
-  /** A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept. */
+  /** A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused. */
   correction?: unknown
   /** "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end users' feedback waits for a person's approval. Default: "user". */
   by?: "user" | "reviewer" | null | undefined
@@ -1772,7 +1772,7 @@ export interface ReviewNextParams {
 export interface RunsEraseParams {
   /** The ID with which the runs named their user, or the feedback its rater. */
   user?: string | null | undefined
-  /** The ID of one run that this peer recorded, instead of a user. */
+  /** The ID of one run that this peer recorded, or of a task that has ended, instead of a user. */
   id?: string | null | undefined
   /** The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's. */
   taskType?: string | null | undefined
@@ -2532,7 +2532,7 @@ export interface AgentCard {
 export interface AgentGuidance {
   /** The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run. */
   instructions: string
-  /** Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or does not exist. */
+  /** Whether the agent may call its model. False if the budget is spent or lacks a cost, or its session has ended or is unknown. */
   allowed: boolean
   /** Messages to log for the developer. */
   warnings: string[]
@@ -2690,7 +2690,7 @@ export interface BridgedTools {
   available?: string[]
   /** Instructions for offering the available tools. Present only if the request listed no tools. */
   note?: string
-  /** A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise. */
+  /** A warning if the server has no sandbox, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise. */
   warning?: string
 }
 
@@ -3380,7 +3380,7 @@ export interface IncomingCall {
   caller: string
   /** The caller's current relation to this peer: "own", "circle", "trusted" or "stranger". */
   trust: string
-  /** The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input. */
+  /** The first 8 KiB of the tool's arguments, or empty for a model. Treat them as untrusted input. */
   arguments: string
   /** The number of a model's prompt tokens, or 0 for a tool. */
   inputTokens: number

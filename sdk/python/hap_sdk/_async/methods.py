@@ -191,9 +191,10 @@ class BridgeMethods(Methods):
             hidden.
         allow_write: The absolute paths of the files and folders that a stdio server may read and write in its sandbox.
         no_sandbox: Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's
-            keys. Default: False.
+            keys. Where no sandbox is available, it is required for grants and for any audience but "private". Default: False.
         audience: The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to
-            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
+            private without one. A replacement keeps its audience, but stays public only if you pass "public" again. A stdio server
+            without a sandbox defaults to private.
         name: The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is
             identified by url and args.
         cwd: The absolute path of a stdio server's working directory. Defaults to the caller's folder, or else the peer's.
@@ -613,7 +614,7 @@ class LearningMethods(Methods):
 
         run_id: The run's ID, or the ID of a task that this peer delegated.
         reward: True or false, or a number from 0 (failed) to 1 (accepted).
-        correction: A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.
+        correction: A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused.
         by: "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a
             person's approval. Default: user.
         rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
@@ -1817,7 +1818,7 @@ class RecursiveMethods(ServeMixin, Methods):
         task_id: The task ID.
         reward: The quality of the result, from 0 (wrong) to 1 (right). It replaces the same rater's earlier reward.
         step_id: The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task.
-        correction: A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.
+        correction: A remark, or the right answer itself, as text or any JSON value. More than 16,384 characters are refused.
         by: "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end
             users' feedback waits for a person's approval. Default: user.
         rater: The rater's ID in the application, by which runs.erase finds the rating. Only its hash is stored.
@@ -2041,7 +2042,7 @@ class RunsMethods(Methods):
         returns.
 
         user: The ID with which the runs named their user, or the feedback its rater.
-        id: The ID of one run that this peer recorded, instead of a user.
+        id: The ID of one run that this peer recorded, or of a task that has ended, instead of a user.
         task_type: The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the
             caller's.
         """
