@@ -59,6 +59,7 @@ public static class RecallModes
 /// <param name="Tool">Selects the lessons about the tool with this ID. For your buyers' lessons, its name suffices.</param>
 /// <param name="IncludePublic">Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not.</param>
 /// <param name="ForBuyers">Whether to list the lessons for your tools' buyers instead. Requires the owner's token.</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("lessons.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
@@ -86,7 +87,8 @@ public sealed record LessonsList(
         string? Reason = null,
     [MaxLength(LessonBounds.MaxToolIdLength)] string? Tool = null,
     bool IncludePublic = false,
-    bool ForBuyers = false
+    bool ForBuyers = false,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<LessonPage>
 {
     Allow? IRequest.Restriction =>
@@ -100,20 +102,23 @@ public sealed record LessonsList(
 
 /// <summary>Returns a lesson.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix of at least 6 characters.</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("lessons.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsGet([MaxLength(LessonBounds.MaxIdLength)] string Id) : IRequest<Lesson>;
+public sealed record LessonsGet([MaxLength(LessonBounds.MaxIdLength)] string Id, [MaxLength(4096)] string? OnBehalfOf = null) : IRequest<Lesson>;
 
 /// <summary>Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Only active lessons are returned.</summary>
 /// <param name="Since">The earliest creation time, by the author's clock. Defaults to no limit.</param>
 /// <param name="Known">The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip some.</param>
 /// <param name="TaskType">The task type. Defaults to all task types.</param>
 /// <param name="WaitMs">How long to wait if there is no new lesson, in milliseconds.</param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("lessons.poll", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsPoll(
     DateTimeOffset? Since = null,
     [MaxLength(LessonsPoll.MaxKnown), MaxItemLength(LessonBounds.MaxIdLength)] IReadOnlyList<string>? Known = null,
     [MaxLength(LessonBounds.MaxTaskTypeLength)] string? TaskType = null,
-    [Range(0, LessonBounds.MaxWaitMs)] int WaitMs = 0
+    [Range(0, LessonBounds.MaxWaitMs)] int WaitMs = 0,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<IReadOnlyList<Lesson>>
 {
     /// <summary>The maximum number of known IDs.</summary>
@@ -150,6 +155,7 @@ public sealed record LessonsPoll(
 /// <param name="Convention">
 /// Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout. Requires a person with the owner's token.
 /// </param>
+/// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
 [Method("lessons.add", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxTextLength)] string Text,
@@ -163,7 +169,8 @@ public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxSourceLength)] string? Source = null,
     [MaxLength(LessonBounds.MaxTriggers)] IReadOnlyList<LessonTrigger>? Before = null,
     bool ForBuyers = false,
-    bool Convention = false
+    bool Convention = false,
+    [MaxLength(4096)] string? OnBehalfOf = null
 ) : IRequest<Lesson>
 {
     Allow? IRequest.Restriction => ForBuyers || Convention ? Allow.Owner : null;

@@ -17,12 +17,17 @@ internal sealed class ServedCaller : IDisposable
     /// <summary>Sets the caller for the calling async method. Dispose the result when the handler returns, because its timers can outlive it.</summary>
     public static ServedCaller Enter(AssignedWork work) => Ambient.Value = new(work.Call?.OnBehalfOf ?? work.Task?.Assignment.OnBehalfOf);
 
-    /// <summary>Adds the current caller to a request that returns lessons or starts further work. Middleware names each run's caller itself.</summary>
+    /// <summary>Adds the current caller to a request that returns lessons or starts further work.</summary>
     public static IRequest AddTo(IRequest request) =>
         request switch
         {
+            AgentStep { OnBehalfOf: null } step => step with { OnBehalfOf = Current },
             LearningContext { OnBehalfOf: null } context => context with { OnBehalfOf = Current },
             LearningRecall { OnBehalfOf: null } recall => recall with { OnBehalfOf = Current },
+            LessonsAdd { OnBehalfOf: null } add => add with { OnBehalfOf = Current },
+            LessonsGet { OnBehalfOf: null } get => get with { OnBehalfOf = Current },
+            LessonsList { OnBehalfOf: null } list => list with { OnBehalfOf = Current },
+            LessonsPoll { OnBehalfOf: null } poll => poll with { OnBehalfOf = Current },
             PlaybookShow { OnBehalfOf: null } show => show with { OnBehalfOf = Current },
             RecursiveRun { OnBehalfOf: null } run => run with { OnBehalfOf = Current },
             ToolInvoke { OnBehalfOf: null } call => call with { OnBehalfOf = Current },

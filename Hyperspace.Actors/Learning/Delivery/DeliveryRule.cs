@@ -49,9 +49,6 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     /// <summary>The playbook of the reader's task type.</summary>
     public Playbook? Playbook { get; init; }
 
-    /// <summary>The limits of the caller for which the reader works.</summary>
-    public CallerAccess? Caller { get; init; }
-
     private Occasion? Moment { get; init; }
 
     /// <summary>Returns the rule of an occasion.</summary>
@@ -98,7 +95,6 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     // A freeze also covers other task types' lessons. An answer that leaves the peer must not bypass a circle's review.
     private bool MayReceive(LessonInfo lesson, LessonReader reader) =>
         lesson.IsDelivered
-        && Caller?.Admits(lesson) != false
         && MayReach(lesson, reader.AnswersTo)
         && (reader.AnswersTo.IsPrivate || !lesson.Stage.Has(StageReasons.AwaitsReview))
         && (Playbook is null || lesson.TaskType == Playbook.TaskType || !Playbook.FreezesOut(lesson, reader.Scope));

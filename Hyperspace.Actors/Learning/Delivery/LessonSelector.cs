@@ -46,7 +46,7 @@ public sealed class LessonSelector
     public async Task<IReadOnlyList<SelectedLesson>> SelectAsync(LessonReader reader, Occasion occasion, CancellationToken cancellationToken = default)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        var rule = GetRule(occasion, reader);
+        var rule = GetRule(occasion);
         var admitted = await FindAdmittedAsync(occasion, reader, rule).ConfigureAwait(false);
         var unseen = SelectedLesson.From(admitted.Where(entry => !reader.Has(entry.Lesson)));
         var selected = new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
@@ -71,7 +71,7 @@ public sealed class LessonSelector
             _ => new Occasion.Recall(text, options.TaskType),
         };
         var reader = new LessonReader(options.Scope);
-        var rule = GetRule(occasion, reader, options.TaskType);
+        var rule = GetRule(occasion, options.TaskType);
         var hits = await _search.SearchAsync(text, Restrict(options, reader, rule), findNotes).ConfigureAwait(false);
         RecordDisclosure(reader.Scope, hits.Select(hit => hit.Entry).OfType<LessonEntry>());
         return hits;
@@ -80,8 +80,7 @@ public sealed class LessonSelector
     /// <summary>Lists the delivered lessons that a seller shares with another peer as data that has left this peer.</summary>
     internal void RecordDisclosure(ProjectScope scope, IEnumerable<LessonEntry> delivered)
     {
-        var access = new CallerAccess(scope, _directory);
-        foreach (var entry in delivered.Where(entry => access.Discloses(entry.Lesson)))
+        foreach (var entry in delivered.Where(entry => scope.Discloses(entry.Lesson, _directory)))
         {
             _shared?.RecordLessons(scope.OnBehalfOf!.Peer, entry.TaskType, [entry.Text]);
         }
@@ -113,7 +112,7 @@ public sealed class LessonSelector
     internal async Task<EligibleLessons> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        var rule = GetRule(run, reader);
+        var rule = GetRule(run);
         var ranked = GetRanking(run);
         return new EligibleLessons(
             Conventions: ToSelected(ranked.RankConventions(run)),
@@ -129,8 +128,7 @@ public sealed class LessonSelector
     internal (IEnumerable<LessonEntry> Conventions, IEnumerable<LessonEntry> Advice) GetSnapshot(LessonReader reader, Occasion.Run run)
     {
         var ranked = GetRanking(run);
-        var rule = GetRule(run, reader);
-        return (Admit(ranked.Conventions, reader, rule), Admit(ranked.Advice, reader, rule));
+        return (Admit(ranked.Conventions, reader, GetRule(run)), Admit(ranked.Advice, reader, GetRule(run)));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
@@ -162,11 +160,10 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
-    private DeliveryRule GetRule(Occasion occasion, LessonReader reader, string? taskType = null) =>
+    private DeliveryRule GetRule(Occasion occasion, string? taskType = null) =>
         DeliveryRule.For(occasion) with
         {
             Playbook = _catalog.GetPlaybook(taskType ?? occasion.DerivedFrom),
-            Caller = new(reader.Scope, _directory),
         };
 
     private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();

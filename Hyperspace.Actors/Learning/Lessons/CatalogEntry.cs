@@ -18,7 +18,8 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
     {
         if (this is not LessonEntry { Lesson: var stored })
         {
-            return scope.Allows(TaskType) && scope.Includes(Audience) && directory.In(scope).IsTrusted(Author, Audience) ? this : null;
+            var isInScope = scope.Allows(TaskType) && scope.Includes(Audience) && scope.CallerMayRead(Audience, TaskType, directory);
+            return isInScope && directory.In(scope).IsTrusted(Author, Audience) ? this : null;
         }
 
         if (
@@ -33,7 +34,8 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
         lesson = catalog.GetStaged(lesson, scope, directory);
 
         // Text that is held or withdrawn is for a person to read.
-        if ((!lesson.IsDelivered || lesson.IsQuarantined) && !scope.OwnsText(lesson.TenantId))
+        var isForPerson = (!lesson.IsDelivered || lesson.IsQuarantined) && !scope.OwnsText(lesson.TenantId);
+        if (isForPerson || !scope.WorkMayReceive(lesson, directory))
         {
             return null;
         }

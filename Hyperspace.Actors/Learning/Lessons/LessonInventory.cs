@@ -45,5 +45,5 @@ public sealed class LessonInventory
     }
 
     private List<LessonEntry> SelectLessons(IEnumerable<CatalogEntry> entries, ProjectScope scope) =>
-        [.. entries.Select(entry => entry.In(scope, _directory, _catalog)).OfType<LessonEntry>()];
+        [.. entries.Select(entry => entry.In(scope.WithoutSharedLessons(), _directory, _catalog)).OfType<LessonEntry>()];
 }

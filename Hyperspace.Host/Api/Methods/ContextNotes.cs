@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;
@@ -29,7 +29,12 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
     private static readonly ContextNotes None = new([], 0);
 
     /// <summary>Finds the notes that are relevant to a request's input. Returns no notes if the request has no input.</summary>
-    public static async Task<ContextNotes> FindAsync(PeerActors actors, CallerAccess caller, Dto.LearningContext request, CancellationToken cancellationToken)
+    public static async Task<ContextNotes> FindAsync(
+        PeerActors actors,
+        IPeerDirectory directory,
+        Dto.LearningContext request,
+        CancellationToken cancellationToken
+    )
     {
         var input = request.Input.ToText();
         if (request.Notes == "none" || string.IsNullOrWhiteSpace(input))
@@ -45,9 +50,8 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken);
         var notes = new List<Dto.RecalledMemory>();
         var tokens = 0;
-        foreach (
-            var note in found.Notes.Where(note => note.IsTrusted && note.Score >= MinScore && caller.MayRead(note.Audience, request.TaskType)).Take(MaxNotes)
-        )
+        var readable = found.Notes.Where(note => actors.Scope.CallerMayRead(note.Audience, request.TaskType, directory));
+        foreach (var note in readable.Where(note => note.IsTrusted && note.Score >= MinScore).Take(MaxNotes))
         {
             var size = TokenCounter.Count(note.Content);
             if (request.TokenBudget is not { } budget || tokens + size <= budget / BudgetDivisor)

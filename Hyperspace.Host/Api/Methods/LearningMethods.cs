@@ -35,7 +35,7 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
 
     private async Task<Dto.RunContext> GetContextAsync(Dto.LearningContext request, CancellationToken cancellationToken)
     {
-        var notes = await ContextNotes.FindAsync(actors, new(actors.Scope, directory), request, cancellationToken);
+        var notes = await ContextNotes.FindAsync(actors, directory, request, cancellationToken);
         var command = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
         {
             TokenBudget = request.TokenBudget - notes.Tokens,

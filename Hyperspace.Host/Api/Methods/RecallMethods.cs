@@ -58,7 +58,8 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
         {
             var recall = new MemoryCommands.Recall(query, MemoryScopes.Circles) { Limit = RecallLimits.MaxCandidates };
-            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, PeerActors.SearchTimeout, cancellationToken)).Notes;
+            var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, PeerActors.SearchTimeout, cancellationToken);
+            return [.. found.Notes.Where(note => options.Scope.CallerMayRead(note.Audience, options.TaskType ?? TaskTypes.Default, directory))];
         }
     }
 

@@ -14,7 +14,12 @@ internal sealed class SellerLessonMethods(PeerActors actors, PeerIdentity identi
 {
     public async Task<Dto.LessonPage> ListAsync(Dto.LessonsList request, CancellationToken cancellationToken)
     {
-        if (request != new Dto.LessonsList(Status: request.Status, Limit: request.Limit, Offset: request.Offset, Tool: request.Tool, ForBuyers: true))
+        if (
+            request with
+            {
+                OnBehalfOf = null,
+            } != new Dto.LessonsList(Status: request.Status, Limit: request.Limit, Offset: request.Offset, Tool: request.Tool, ForBuyers: true)
+        )
         {
             throw JsonRpcException.BadParams("Lessons for buyers can be selected only by 'tool' and 'status'. Remove the other filters.");
         }
@@ -27,7 +32,10 @@ internal sealed class SellerLessonMethods(PeerActors actors, PeerIdentity identi
     public async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
     {
         // An ignored audience would publish a lesson that its author meant to restrict.
-        if (request.Tools is not [var tool] || request != new Dto.LessonsAdd(request.Text, Tools: request.Tools, Folder: request.Folder, ForBuyers: true))
+        if (
+            request.Tools is not [var tool]
+            || request with { OnBehalfOf = null } != new Dto.LessonsAdd(request.Text, Tools: request.Tools, Folder: request.Folder, ForBuyers: true)
+        )
         {
             throw JsonRpcException.BadParams("Nothing was added. For a lesson for buyers, pass only the text, and your tool's name in 'tools'.");
         }

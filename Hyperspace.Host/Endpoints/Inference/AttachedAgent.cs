@@ -72,7 +72,8 @@ internal sealed class AttachedAgent : IHyperspaceApi
 
         var transcript = new RequestTranscript(api, body);
         var turn = transcript.ToTurn(model, request.ReadRunOptions(origin.User), CreateReflector(model, settings, request.Options.Scope));
-        var run = await Runs.BeginAsync(turn, transcript.Load);
+        var onBehalfOf = RequestScope.ReadWorkCaller(request.Context.Request.Headers[RequestScope.OnBehalfOfHeader]);
+        var run = await Runs.BeginAsync(turn with { OnBehalfOf = onBehalfOf?.ToString() }, transcript.Load);
         origin.AddRun(run.Id);
         request.Context.Response.Headers[RunHeader] = run.Id;
         transcript.AddLessons(edits, run);

@@ -31,6 +31,9 @@ public sealed class GatewayTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(1));
 
         Assert.Contains(HostedProvider.Queue, $"{await AskAsync("Where is my voucher?")}");
+        _headers["Hyperspace-On-Behalf-Of"] = $"{WorkCaller.Stranger}";
+        Assert.DoesNotContain(HostedProvider.Queue, $"{await AskAsync("Where is my voucher?")}");
+        _headers.Clear();
         Assert.Equal(_provider.Bill, await GetSpentAsync());
         await UseTokenAsync("rival");
         Assert.DoesNotContain(HostedProvider.Queue, $"{await AskAsync("Where is my voucher?")}");

@@ -35,7 +35,9 @@ public sealed class UserErasureTests : VirtualTimeTest
     public async Task Erased_users_text_is_in_no_file_and_no_new_backup_of_any_peer(bool hasOwnSession)
     {
         string[] tools = [await OfferAsync(_bob, "paid", 0.001m), await OfferAsync(_bob, "free", 0), await OfferAsync(_ada, "own", 0)];
-        var usage = hasOwnSession ? new AgentUsage("meter", SessionId: (await _ada.CallAsync(new StateBegin(1))).Id) : new("meter", Budget: 1);
+        var usage = hasOwnSession
+            ? new AgentUsage("meter", Cost: 0, SessionId: (await _ada.CallAsync(new StateBegin(1))).Id)
+            : new("meter", Cost: 0, Budget: 1);
         var step = new AgentStep(TaskType, "model", tools, "Book zebra1x", Usage: usage, User: "zebra2x", Conversation: "zebra3x")
         {
             SystemPrompt = "Help zebra4x",

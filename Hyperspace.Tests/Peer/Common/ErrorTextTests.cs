@@ -22,7 +22,8 @@ public class ErrorTextTests
     }
 
     [Property]
-    public bool Any_text_survives_parsing_and_formatting(NonNull<string> text) => ErrorText.Parse(text.Get).ToErrorText() == text.Get;
+    public bool Any_text_survives_parsing_and_formatting_with_its_control_characters_escaped(NonNull<string> text) =>
+        ErrorText.Parse(text.Get).ToErrorText() == TerminalText.Escape(text.Get);
 
     [Property]
     public bool Any_message_survives_formatting_and_parsing(NonNull<string> message) =>

@@ -143,6 +143,34 @@ public sealed class CallerLessonTests : RealTimeTest
         Assert.Equal([Open], Find((await Seller.CallAsync(step with { OnBehalfOf = "owner" })).Instructions));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Lists_conflicts_notes_and_runs_show_a_strangers_handler_no_text_of_the_seller(bool shareLessons)
+    {
+        await Seller.CallAsync(new MemoryStore($"Route each {Secret} by hand."));
+        await Seller.CallAsync(new SelfImprovingRecordTrajectory(TaskType, [new("plan")], 1, $"Route each {Secret} by phone.", "Routed."));
+        await using var client = new HyperspaceClient(new() { DataDirectory = Seller.DataDirectory });
+        await client.OfferAsync("echo", "Repeats what it reads.", ReadAsync, audience: "public", shareLessons: shareLessons);
+
+        var strangers = await Stranger.CallAsync(await CreateCallAsync(Stranger, Seller));
+
+        Assert.Equal([Open], Find(strangers.Content));
+        Assert.All(await ReadAsync(), text => Assert.Contains(Secret, text));
+
+        async Task<string[]> ReadAsync()
+        {
+            object[] results =
+            [
+                await client.CallAsync(new LessonsList(TaskType)),
+                await client.CallAsync(new LessonsAdd("Never route each one to security.", TaskType, Audience: "private")),
+                await client.CallAsync(new LearningRecall("route each", Kinds: ["note"])),
+                await client.CallAsync(new LearningRecall("route each by phone", Kinds: ["run"])),
+            ];
+            return [.. results.Select(result => System.Text.Json.JsonSerializer.Serialize(result))];
+        }
+    }
+
     [Fact]
     public async Task Model_cannot_offer_a_sellers_lessons()
     {

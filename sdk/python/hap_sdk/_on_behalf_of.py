@@ -9,8 +9,20 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
-# agent.step is also sent outside its handler, so middleware names each run's caller itself.
-_METHODS_WITH_CALLER = frozenset({"learning.context", "learning.recall", "playbook.show", "recursive.run", "tool.invoke"})
+_METHODS_WITH_CALLER = frozenset(
+    {
+        "agent.step",
+        "learning.context",
+        "learning.recall",
+        "lessons.add",
+        "lessons.get",
+        "lessons.list",
+        "lessons.poll",
+        "playbook.show",
+        "recursive.run",
+        "tool.invoke",
+    }
+)
 
 
 @dataclass

@@ -1142,6 +1142,8 @@ export interface LessonsAddParams {
   forBuyers?: boolean | null | undefined
   /** Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout. Requires a person with the owner's token. Default: false. */
   convention?: boolean | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of lessons.delete. */
@@ -1154,6 +1156,8 @@ export interface LessonsDeleteParams {
 export interface LessonsGetParams {
   /** The lesson's ID, or a unique prefix of at least 6 characters. */
   id: string
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of lessons.list. */
@@ -1184,6 +1188,8 @@ export interface LessonsListParams {
   includePublic?: boolean | null | undefined
   /** Whether to list the lessons for your tools' buyers instead. Requires the owner's token. Default: false. */
   forBuyers?: boolean | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of lessons.pending. */
@@ -1202,6 +1208,8 @@ export interface LessonsPollParams {
   taskType?: string | null | undefined
   /** How long to wait if there is no new lesson, in milliseconds. Default: 0. */
   waitMs?: number | null | undefined
+  /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
+  onBehalfOf?: string | null | undefined
 }
 
 /** The parameters of lessons.publish. */

@@ -9,8 +9,18 @@ interface Served {
 const storageKey = Symbol.for('hyperspace.onBehalfOf')
 const shared = globalThis as { [storageKey]?: AsyncLocalStorage<Served> }
 
-// agent.step is also sent outside its handler, so middleware names each run's caller itself.
-const methodsWithCaller = new Set(['learning.context', 'learning.recall', 'playbook.show', 'recursive.run', 'tool.invoke'])
+const methodsWithCaller = new Set([
+  'agent.step',
+  'learning.context',
+  'learning.recall',
+  'lessons.add',
+  'lessons.get',
+  'lessons.list',
+  'lessons.poll',
+  'playbook.show',
+  'recursive.run',
+  'tool.invoke',
+])
 
 /** Returns the caller for which the calling code works: that of its handler, or of the `task serve` command that started the program. */
 export function findOnBehalfOf(): string | undefined {

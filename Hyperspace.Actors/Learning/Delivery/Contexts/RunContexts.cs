@@ -55,8 +55,7 @@ internal sealed class RunContexts(
             };
             var conversation = new Conversation(User: null, request.Input ?? Guid.NewGuid().ToString());
             var lessons = await builder.BuildAsync(new(request.Scope), run, conversation).WaitAsync(PlaybookTimeout, services.Time).ConfigureAwait(false);
-            var caller = new CallerAccess(request.Scope, services.Access.Directory);
-            var examples = trusted.Value.BestFirst.Where(example => caller.MayRead(example.Audience, example.TaskType));
+            var examples = trusted.Value.BestFirst.Where(example => request.Scope.CallerMayRead(example.Audience, example.TaskType, services.Access.Directory));
             return await DeliverAsync(request, lessons, [.. examples]).ConfigureAwait(false);
         }
         catch (TimeoutException)

@@ -47,7 +47,7 @@ public sealed partial class LessonConflicts
         }
 
         var close = GetCloseIds(entry).SelectMany(_catalog.Find);
-        return [.. close.Where(old => old.In(scope, _directory, _catalog) is LessonEntry { Lesson.IsDelivered: true })];
+        return [.. close.Where(old => old.In(scope.WithoutSharedLessons(), _directory, _catalog) is LessonEntry { Lesson.IsDelivered: true })];
     }
 
     /// <summary>Returns the lessons that have conflicts, among the newest 1,000 of a list.</summary>

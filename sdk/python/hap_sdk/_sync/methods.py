@@ -905,6 +905,7 @@ class LessonsMethods(Methods):
         before: Optional[Sequence[Union[api.LessonTriggerInput, Record]]] = None,
         for_buyers: Optional[bool] = None,
         convention: Optional[bool] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
@@ -929,6 +930,8 @@ class LessonsMethods(Methods):
             lessons of 240 characters. Requires the owner's token. Default: False.
         convention: Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout.
             Requires a person with the owner's token. Default: False.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "text": text,
@@ -943,6 +946,7 @@ class LessonsMethods(Methods):
             "before": to_wire(before, "LessonTriggerInput"),
             "forBuyers": for_buyers,
             "convention": convention,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("lessons.add", params, api.Lesson)
 
@@ -954,12 +958,14 @@ class LessonsMethods(Methods):
         params = {"id": id}
         return self._caller.call("lessons.delete", params, api.Retraction)
 
-    def get(self, id: str) -> api.Lesson:
+    def get(self, id: str, *, on_behalf_of: Optional[str] = None) -> api.Lesson:
         """Returns a lesson.
 
         id: The lesson's ID, or a unique prefix of at least 6 characters.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
-        params = {"id": id}
+        params = {"id": id, "onBehalfOf": on_behalf_of}
         return self._caller.call("lessons.get", params, api.Lesson)
 
     def list(
@@ -978,6 +984,7 @@ class LessonsMethods(Methods):
         tool: Optional[str] = None,
         include_public: Optional[bool] = None,
         for_buyers: Optional[bool] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> api.LessonPage:
         """Lists the lessons of this peer, its circles and its trusted peers.
 
@@ -996,6 +1003,8 @@ class LessonsMethods(Methods):
         include_public: Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not.
             Default: False.
         for_buyers: Whether to list the lessons for your tools' buyers instead. Requires the owner's token. Default: False.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
         params = {
             "taskType": task_type,
@@ -1011,6 +1020,7 @@ class LessonsMethods(Methods):
             "tool": tool,
             "includePublic": include_public,
             "forBuyers": for_buyers,
+            "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("lessons.list", params, api.LessonPage)
 
@@ -1029,6 +1039,7 @@ class LessonsMethods(Methods):
         known: Optional[Sequence[str]] = None,
         task_type: Optional[str] = None,
         wait_ms: Optional[int] = None,
+        on_behalf_of: Optional[str] = None,
     ) -> List[api.Lesson]:
         """Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Only active lessons are returned.
 
@@ -1037,8 +1048,10 @@ class LessonsMethods(Methods):
             some.
         task_type: The task type. Defaults to all task types.
         wait_ms: How long to wait if there is no new lesson, in milliseconds. Default: 0.
+        on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
+            caller's.
         """
-        params = {"since": since, "known": known, "taskType": task_type, "waitMs": wait_ms}
+        params = {"since": since, "known": known, "taskType": task_type, "waitMs": wait_ms, "onBehalfOf": on_behalf_of}
         return self._caller.call("lessons.poll", params, api.Lesson)
 
     def publish(self, id: str, audience: str) -> api.Lesson:
