@@ -170,7 +170,8 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var delivering = all.FindAll(worker => worker.Delivers);
 
         // An honest worker also stalls, during long steps or a deployment, so one stranger alone cannot raise the price at once.
-        if (delivering.Count(worker => worker.Price > 0) < 2)
+        // Nor can workers that are mostly wrong lower it.
+        if (delivering.Count(worker => worker.Price > 0 && !IsMostlyWrong(worker)) < 2)
         {
             delivering = all.FindAll(worker => worker.Delivers || worker.MayRecover);
         }

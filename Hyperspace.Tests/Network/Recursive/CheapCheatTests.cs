@@ -14,11 +14,13 @@ public sealed class CheapCheatTests(ITestOutputHelper output) : MarketTest
     [InlineData(1, 200, 0.1)]
     [InlineData(2, 400, 0.1)]
     [InlineData(6, 10, 0.1)]
-    public async Task Cheats_give_at_most_half_of_the_answers(int cheats, int priceMicro, double ratingSeconds)
+    [InlineData(2, 200, 0.1, 8)]
+    [InlineData(2, 200, 0.1, 25)]
+    public async Task Cheats_give_at_most_half_of_the_answers(int cheats, int priceMicro, double ratingSeconds, double workSeconds = 0.5)
     {
         await StartAsync(1 + cheats);
         Session = (await Caller.CallAsync(new StateBegin(0.5m))).Id;
-        await ServeAsync(1, (_, _) => WorkAsync(0.5));
+        await ServeAsync(1, (_, _) => WorkAsync(workSeconds));
         for (var peer = 2; peer <= 1 + cheats; peer++)
         {
             await ServeAsync(peer, (_, _) => Task.FromResult<JsonNode?>("wrong"), priceMicro / 1e6m);
