@@ -105,7 +105,7 @@ public sealed class UserErasureTests : VirtualTimeTest
     [ThoroughFact]
     public async Task Erasure_reports_that_a_task_in_the_runs_session_stays_and_retention_deletes_it()
     {
-        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1), User: "jane"))).SessionId;
+        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Cost: 0, Budget: 1), User: "jane"))).SessionId;
         var plan = new TaskPlan([new("book", Tool: await OfferAsync(_ada, "own", 0), Input: ToJson(new { text = "zebra1x" }))]);
         var task = new RecursiveGet((await _ada.CallAsync(new RecursiveRun(ToJson("zebra2x"), Plan: plan, Budget: 0.1m, SessionId: session))).TaskId);
         await FailAsync("jane", "Closed");
@@ -236,7 +236,7 @@ public sealed class UserErasureTests : VirtualTimeTest
     public async Task Erasure_reaches_the_runs_and_ratings_that_were_on_their_way_but_no_later_ones()
     {
         var began = _ada.Clock.GetUtcNow();
-        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!;
+        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Cost: 0, Budget: 1)))).SessionId!;
         var call = Invoke(await OfferAsync(_bob, "paid", 0.001m), session, "zebra1x");
         await _ada.CallAsync(call);
         var rating = new LearningFeedback((await FailAsync("ben", "Closed")).RunId!, ToJson(false), "zebra2x", Rater: "jane", RatedAt: began);
@@ -259,7 +259,7 @@ public sealed class UserErasureTests : VirtualTimeTest
         await FailAsync("jane", "The hotel is closed for zebra1x");
         await FailAsync("ben", "The hotel is closed for zebra2x");
         await _ada.CallAsync(new SelfImprovingRecordTrajectory(TaskType, [new("book")], 1, ToJson("Book zebra3x")));
-        var session = (await _bob.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!;
+        var session = (await _bob.CallAsync(new AgentStep(Usage: new("meter", Cost: 0, Budget: 1)))).SessionId!;
         await _bob.CallAsync(Invoke(await OfferAsync(_ada, "paid", 0.001m), session, "zebra4x"));
 
         await RestartAsync(TimeSpan.FromDays(3));
@@ -286,7 +286,7 @@ public sealed class UserErasureTests : VirtualTimeTest
 
     private async Task<ToolInvoke> BuyAsync(string tool, string user, string text)
     {
-        var invocation = Invoke(tool, (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!, text);
+        var invocation = Invoke(tool, (await _ada.CallAsync(new AgentStep(Usage: new("meter", Cost: 0, Budget: 1)))).SessionId!, text);
         await _ada.CallAsync(invocation);
         await _ada.CallAsync(new AgentStep(TaskType, User: user, Run: new([new(tool, "[truncated]")], CallKeys: [invocation.IdempotencyKey!])));
         return invocation;

@@ -194,7 +194,7 @@ public sealed class FileResultTests : VirtualTimeTest
 
         async Task<bool> BuyAsync(string user, int input, string message)
         {
-            var session = (await _buyer.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!;
+            var session = (await _buyer.CallAsync(new AgentStep(Usage: new("meter", Cost: 0, Budget: 1)))).SessionId!;
             var data = await Network.RunAsync(_buyer.Api.UploadAsync(new byte[input]));
             var key = $"sdk-auto-{input}";
             var result = await _buyer.CallAsync(new ToolInvoke(Tool, session, ToJson(new { message, data }), Price, key));

@@ -163,7 +163,7 @@ public sealed class CallerLessonTests : RealTimeTest
             object[] results =
             [
                 await client.CallAsync(new LessonsList(TaskType)),
-                await client.CallAsync(new LessonsAdd("Never route each one to security.", TaskType, Audience: "private")),
+                await client.CallAsync(new LessonsAdd("Route each emu to security.", TaskType, Audience: "private")),
                 await client.CallAsync(new LearningRecall("route each", Kinds: ["note"])),
                 await client.CallAsync(new LearningRecall("route each by phone", Kinds: ["run"])),
             ];
