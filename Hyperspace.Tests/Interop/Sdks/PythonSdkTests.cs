@@ -24,6 +24,7 @@ public class PythonSdkTests
     [InlineData("test_streams")]
     [InlineData("test_real_peers.RealPeers")]
     [InlineData("test_interrupts")]
+    [InlineData("test_exits")]
     [Partner("Python")]
     public async Task Python_SDK_test_module_passes(string module)
     {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 import subprocess
 import sys
@@ -33,6 +34,8 @@ asyncio.run(main(*sys.argv[1:]))
 """
 
 BLOCKING = ASYNC.replace("session_id=session.id) for item in range(20)))", "session_id=session.id, wait=False) for item in range(20))); wait_for_ctrl_c()")
+
+KEYED = ASYNC.replace("session_id=session.id)", "session_id=session.id, idempotency_key=str(item))")
 
 SYNC = """
 import sys
@@ -66,10 +69,11 @@ class Interrupts(unittest.TestCase):
         self.assertIn("KeyboardInterrupt", log)
         return self.peer.client.state.get(session_id), log
 
-    def test_ctrl_c_cancels_the_session_of_its_block(self) -> None:
-        for program in (ASYNC, BLOCKING, SYNC):
-            session, _ = self.interrupt(program)
-            self.assertEqual(("ended", 20), (session.status, session.tasks.canceled))
+    def test_ctrl_c_ends_the_session_of_its_block_and_cancels_only_awaited_tasks(self) -> None:
+        for program, continuing in ((ASYNC, 0), (KEYED, 20), (BLOCKING, 20), (SYNC, 19)):
+            session, log = self.interrupt(program)
+            self.assertEqual(("ended", 20 - continuing, continuing), (session.status, session.tasks.canceled, session.tasks.waiting))
+            self.assertEqual([str(continuing)] if continuing else [], re.findall(r"\(tasks: (\d+)", log))
 
     def test_session_with_an_idempotency_key_continues_and_is_named(self) -> None:
         for key, program in enumerate((ASYNC, SYNC)):

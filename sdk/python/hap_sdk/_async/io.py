@@ -35,10 +35,6 @@ T = TypeVar("T")
 _handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
 
 
-def listen_for_interrupts() -> None:
-    """Do nothing. Mirrors the sync client, whose threads need a copy of Ctrl-C."""
-
-
 def check_handler(function: Callable[..., Any]) -> None:
     """Raise TypeError unless this client can run the function. It can run both plain and coroutine functions."""
     if not callable(function):

@@ -15,13 +15,14 @@ from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTermsInput
 from .._bursts import BurstCounter
 from ..errors import HAPError
 from .._http import Address, NoResponse
+from .._interrupts import is_interruption
 from .._peer import PeerProcess
 from .._on_behalf_of import add_on_behalf_of
 from .._running_task import find_running_task
 from ..records import Record, read
-from .aborts import AwaitedTasks
+from .aborts import ABORT_TIMEOUT, AwaitedTasks
 from .exchange import send_request
-from .io import BackgroundTask, CancelledError, Semaphore, sleep
+from .io import BackgroundTask, Semaphore, sleep
 from .live import Live, LiveSession
 from .transfers import Transfers
 from .waits import WaitMonitor
@@ -37,7 +38,6 @@ _MAX_BACKOFF = 1.0
 # A restarted peer needs time to reach a seller and to resolve an interrupted payment.
 _RECOVERY_CODES = ("PEER_UNREACHABLE", "PAYMENT_PENDING", "RATE_LIMITED", "JOURNAL_FAILED")
 _CANCEL_TIMEOUT = 5.0
-_ABORT_TIMEOUT = 2.0
 # These stay below the peer's limits of concurrent requests.
 _MAX_SHORT_REQUESTS = 32
 _MAX_LONG_REQUESTS = 512
@@ -75,7 +75,7 @@ class Caller:
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
         self._bursts = BurstCounter()
         self._waits = WaitMonitor(self._send_once)
-        self._awaited = AwaitedTasks(lambda names: self._send("recursive.abort", names, _ABORT_TIMEOUT), lambda: self._line("aborts", 1))
+        self._awaited = AwaitedTasks(lambda names: self._send("recursive.abort", names, ABORT_TIMEOUT), lambda: self._line("aborts", 1), find)
         self.is_remote = False
         self.transfers = Transfers(self)
         self._budget, self._session_key = budget, rpc.new_id()
@@ -226,6 +226,11 @@ class Caller:
                 if error.code not in ("SESSION_NOT_FOUND", "NO_PEER", "CONNECTION_LOST"):
                     raise
 
+    def end_after_aborts(self, session_id: str, timeout: float) -> None:
+        """End a session once the interrupted tasks are canceled, so that the warning counts only the work that continues."""
+        self._awaited.abort_interrupted()
+        self.call("state.end", {"sessionId": session_id}, LiveSession, timeout)
+
     def session(self, params: Mapping[str, Any]) -> Optional[LiveSession]:
         """Return the session that a call belongs to, if the application still references it."""
         return self._sessions.get(str(params.get("sessionId", "")))
@@ -312,8 +317,8 @@ class Caller:
             return self.transfers.receive(method, self.with_retries(send, is_retryable, timeout))
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
-        except (CancelledError, KeyboardInterrupt):
-            if method == "tool.invoke":
+        except BaseException as error:
+            if method == "tool.invoke" and is_interruption(error):
                 self._cancel(params)
             raise
 

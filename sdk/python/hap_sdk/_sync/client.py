@@ -9,9 +9,10 @@ from dataclasses import replace
 from typing import Any, Mapping, Optional, Sequence, Union
 
 from .._http import Address
+from .._interrupts import listen_for_interrupts
 from .._peer import DataDirectory, PeerProcess, working_folder
 from .calls import Budget, Caller
-from .io import listen_for_interrupts, sleep
+from .io import sleep
 from .methods import Api
 
 _STOP_TIMEOUT = 30.0

@@ -15,7 +15,6 @@ from .._http import Silence
 
 Semaphore = threading.Semaphore
 watch_interrupts = _interrupts.watch
-listen_for_interrupts = _interrupts.listen
 
 _READ_BYTES = 1 << 18
 _DIAL_TIMEOUT = 15.0

@@ -15,7 +15,7 @@ from .io import CancelledError
 if TYPE_CHECKING:
     from .calls import Caller
 
-# The peer completes a cancellation that it has received.
+# An unresponsive peer must not keep an interrupted program from exiting.
 _INTERRUPT_TIMEOUT = 3.0
 _log = logging.getLogger("hap_sdk")
 
@@ -33,8 +33,8 @@ class Live(Record):
 class LiveSession(api.Session, Live):
     """A session whose trace and budget are updated after each call. ``with`` ends the session.
 
-    If KeyboardInterrupt or CancelledError leaves the block that began the session, the session is cancelled instead. A session with an
-    idempotency key stays active, so that the program can continue it.
+    A session with an idempotency key stays active if KeyboardInterrupt or CancelledError leaves the block that began it, so that the
+    program can continue it.
     """
 
     _records = api.Session._records
@@ -78,28 +78,27 @@ class LiveSession(api.Session, Live):
         return self
 
     def __exit__(self, _kind: object, error: object, _traceback: object) -> None:
-        is_owner = self._blocks.pop()
-        if is_owner and isinstance(error, (KeyboardInterrupt, CancelledError)):
-            self._interrupt()
+        is_kept = self._blocks.pop() and self._has_key
+        if isinstance(error, (KeyboardInterrupt, CancelledError)):
+            self._interrupt(is_kept)
         elif self.status != "ended":
             try:
                 self.end()
             except (KeyboardInterrupt, CancelledError):
-                # If the block did not after Ctrl-C, asyncio delivers the cancellation here.
-                if is_owner:
-                    self._interrupt()
+                # If the block has not yielded since Ctrl-C, asyncio delivers the cancellation here.
+                self._interrupt(is_kept)
                 raise
 
-    def _interrupt(self) -> None:
+    def _interrupt(self, is_kept: bool) -> None:
         advice = f"To stop its work, run: hyperspace session cancel {self.id}"
-        if self._has_key:
+        if is_kept:
             _log.warning("Session %s continues and pays for its work, because it has an idempotency key. %s", self.id, advice)
             return
         try:
-            self._caller.call("state.cancel", {"sessionId": self.id}, LiveSession, _INTERRUPT_TIMEOUT)
+            self._caller.end_after_aborts(self.id, _INTERRUPT_TIMEOUT)
         except HAPError as failure:
             # The error must not replace the interruption.
-            _log.warning("The peer did not confirm the cancellation of session %s: %s %s", self.id, failure, advice)
+            _log.warning("The peer did not confirm the end of session %s: %s %s", self.id, failure, advice)
 
 
 class PayChannel(api.Channel, Live):
