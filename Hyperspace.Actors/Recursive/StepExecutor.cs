@@ -104,17 +104,17 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             turn = await SelectAsync(state, query, onWaiting, cancellationToken).ConfigureAwait(false);
         }
 
+        if (await InterruptedHandlers.HoldAsync(services, state, turn.Value, onWaiting, cancellationToken).ConfigureAwait(false))
+        {
+            return await RouteAgainAsync().ConfigureAwait(false);
+        }
+
         if (turn.Value?.Provider is WorkerCandidate selected && messages.TryClaim(state, step, selected.Tool.Id, cancellationToken) is { } firstTurn)
         {
             turn.Value.Dispose();
             onWaiting(new("waiting for the conversation's first answer"));
             await firstTurn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (cancellationToken.IsCancellationRequested)
-            {
-                return CallQueue.Canceled;
-            }
-
-            return await RouteAsync(state, route with { Delay = default }, onWaiting, cancellationToken).ConfigureAwait(false);
+            return await RouteAgainAsync().ConfigureAwait(false);
         }
 
         if (turn.IsRefused)
@@ -124,6 +124,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         var named = await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false);
         return Assign(state, step, turn.Value, named);
+
+        Task<Reply<Assignment>> RouteAgainAsync() =>
+            cancellationToken.IsCancellationRequested
+                ? Task.FromResult<Reply<Assignment>>(CallQueue.Canceled)
+                : RouteAsync(state, route with { Delay = default }, onWaiting, cancellationToken);
     }
 
     /// <summary>

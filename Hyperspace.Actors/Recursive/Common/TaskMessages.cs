@@ -20,6 +20,12 @@ internal static class TaskMessages
     {
         /// <summary>The status of the local handlers to which the task lends its account.</summary>
         public HandlerStatus Handlers { get; init; }
+
+        /// <summary>Whether the task is open and interrupted.</summary>
+        public bool IsInterrupted { get; init; }
+
+        /// <summary>The local task for which this task works, or null.</summary>
+        public TaskId? Parent { get; init; }
     }
 
     /// <summary>Reports the activity of a nested plan to the task that runs it. No reply is sent.</summary>

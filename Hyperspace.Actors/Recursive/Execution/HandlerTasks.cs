@@ -15,6 +15,13 @@ internal static class HandlerTasks
     public static ImmutableHashSet<SessionId> GetFirst(TaskRequest request) =>
         request.HandlerSessionId is { } handler && handler != request.SessionId ? [handler] : [];
 
+    /// <summary>Returns the local task whose handler or plan began a task, or null if there is none or another caller has joined.</summary>
+    public static TaskId? FindParent(TaskState task)
+    {
+        var session = task.Handlers.Count == 1 ? task.Handlers.Single() : task.Begun.Request.SessionId;
+        return session is { } lent ? TaskCommands.FindOwner(lent) : null;
+    }
+
     /// <summary>Returns whether a repeated request adds a caller that the task must remember.</summary>
     public static bool IsNewCaller(TaskState task, SessionId? handler) =>
         task is { Ended: null, Handlers.IsEmpty: false } && !(handler is { } known && task.Handlers.Contains(known));

@@ -140,6 +140,8 @@ internal sealed record TaskExecution(TaskId Id)
                 { Ended.Status: WorkStatus.Canceled } => HandlerStatus.Canceled,
                 _ => HandlerStatus.Ended,
             },
+            IsInterrupted = State is { IsInterrupted: true, Ended: null },
+            Parent = State is { Ended: null } ? HandlerTasks.FindParent(State) : null,
         };
 
     /// <summary>Returns the task or one of its steps as a run, or null if the task has not begun.</summary>

@@ -1,6 +1,7 @@
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Purchases;
 
@@ -68,6 +69,47 @@ public sealed partial class McpRepeatTests
 
         await Network.PassAsync(120 * Second);
         Assert.Equal((status, attempts), (Assert.Single(await Caller.CallAsync(new RecursiveList())).Status, _started));
+    }
+
+    [Theory]
+    [InlineData(false, "canceled", 1)]
+    [InlineData(true, "completed", 3)]
+    public async Task Local_handler_of_a_canceled_delegate_starts_further_subtasks_only_for_a_repeat(bool repeats, string status, int paid)
+    {
+        await StartAsync(seconds: 3);
+        await using var lead = await TaskAgent.ServeAsync(Caller, "lead", async (agent, task) =>
+        {
+            for (var item = 0; item < 3; item++)
+            {
+                await agent.CallAsync(
+                    "recursive.run",
+                    new()
+                    {
+                        ["task"] = $"item {item}",
+                        ["taskType"] = "work",
+                        ["handlerSessionId"] = (string?)task["sessionId"],
+                    }
+                );
+            }
+
+            return "led";
+        });
+        var work = new { task = "Lead.", agent = "lead" };
+        var response = SendAsync(Owner, "delegate", work);
+        await Network.UntilAsync(() => _started == 1);
+
+        await CancelLastRequestAsync();
+
+        await Network.RunAsync(response);
+        await AssertPaidAsync(times: 1);
+        if (repeats)
+        {
+            Assert.Contains("led", await CallAsync(Owner, "delegate", work), StringComparison.Ordinal);
+        }
+
+        await Network.PassAsync(550 * Second);
+        Assert.Equal(status, Assert.Single(await Caller.CallAsync(new RecursiveList()), task => task.TaskType == "lead").Status);
+        await AssertPaidAsync(paid);
     }
 
     [Fact]
