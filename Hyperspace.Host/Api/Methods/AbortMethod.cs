@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -18,7 +19,7 @@ internal sealed class AbortMethod(PeerActors actors, InterruptedCalls calls, Tim
     private async Task<Dto.AbortedWork> AbortAsync(Dto.RecursiveAbort request)
     {
         var ids = (request.TaskKeys ?? []).Select(key => TaskMethods.DeriveTaskId(key, actors.Scope)).Union(request.TaskIds ?? []);
-        var resumed = (request.ResumedIds ?? []).Select(id => new Target(TaskMethods.GetSuccessorId(new(id)), IsResumption: true));
+        var resumed = (request.ResumedIds ?? []).Select(id => new Target(TaskIds.GetSuccessor(new(id)), IsResumption: true));
         var tasks = CancelTasksAsync([.. ids.Select(id => new Target(new(id), IsResumption: false)), .. resumed]);
         var found = Task.WhenAll((request.Calls ?? []).Reverse().Select(CancelCallAsync));
         await Task.WhenAll(tasks, found);
@@ -59,7 +60,7 @@ internal sealed class AbortMethod(PeerActors actors, InterruptedCalls calls, Tim
         {
             var task = await actors.AskTasksUnsyncedAsync(new TaskCommands.Get(target.Id));
             var isResumedAgain = target.IsResumption && task.Status is WorkStatus.Failed or WorkStatus.Canceled;
-            return isResumedAgain ? await FindAsync(target with { Id = TaskMethods.GetSuccessorId(task.Id) }) : task;
+            return isResumedAgain ? await FindAsync(target with { Id = TaskIds.GetSuccessor(task.Id) }) : task;
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
         {

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Learning.Followers;
@@ -35,7 +33,6 @@ internal sealed class TaskMethods(
     PeerOptions options
 ) : IApiMethods
 {
-    private const int TaskIdBytes = 16;
     private const int MaxConcurrentReads = 32;
 
     // The reply arrives only after an initial search for workers and the budget reservation.
@@ -65,10 +62,7 @@ internal sealed class TaskMethods(
         ];
 
     /// <summary>Derives a task ID from an idempotency key, which is unique only within its tenant.</summary>
-    public static string DeriveTaskId(string key, ProjectScope scope) => DeriveTaskId(scope.TenantKey + key);
-
-    /// <summary>Derives a task ID from an idempotency key.</summary>
-    public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, TaskIdBytes));
+    public static string DeriveTaskId(string key, ProjectScope scope) => TaskIds.Derive(scope.TenantKey + key);
 
     private Dto.TaskResult ToApi(TaskView task) =>
         new(
@@ -450,7 +444,7 @@ internal sealed class TaskMethods(
             IsShared = false,
             Sharing = earlier.Request.Sharing with { Audience = earlier.Request.RunAudience },
         };
-        var run = new TaskCommands.Run(GetSuccessorId(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
+        var run = new TaskCommands.Run(TaskIds.GetSuccessor(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
         return await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
     }
 
@@ -462,7 +456,7 @@ internal sealed class TaskMethods(
         {
             try
             {
-                var get = new TaskCommands.Get(GetSuccessorId(latest.Id));
+                var get = new TaskCommands.Get(TaskIds.GetSuccessor(latest.Id));
                 latest = await actors.AskTasksAsync<TaskView>(get, cancellationToken: cancellationToken);
             }
             catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
@@ -471,9 +465,6 @@ internal sealed class TaskMethods(
             }
         }
     }
-
-    // The ID is derived, so that two callers or a retry never pay for the remaining steps twice.
-    public static TaskId GetSuccessorId(TaskId task) => new(DeriveTaskId($"resume\n{task}"));
 
     private static Refusal? ValidateResume(TaskView task)
     {
