@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -30,38 +31,29 @@ internal sealed class WorkEraser(ActorSystem system, IReadOnlyActorRegistry regi
     private JournalTables Journal => field ??= JournalAccess.OpenTables(system, options, Journals.Default);
 
     /// <inheritdoc/>
-    public Task<ErasedWork> EraseStepsAsync(SessionId session, Predicate<TraceStep> isIncluded, bool includesContext)
+    public Task<ErasedWork> EraseStepsAsync(SessionId session, StepSelector select, bool includesContext)
     {
         // The context of a task's or a worker's session holds limits instead of a user's text.
         var isUsersSession = TaskCommands.FindOwner(session) is null && !WorkSessions.IsDedicated(session);
-        return EraseAsync(new ErasureScope(session, isIncluded, task: null), includesContext && isUsersSession);
+        return EraseInTurnAsync(new ErasureScope(session, select, task: null), includesContext && isUsersSession);
     }
 
     /// <inheritdoc/>
     public async Task<ErasedWork> EraseTaskAsync(TaskId task)
     {
         var account = await GetAccountAsync(task).ConfigureAwait(false);
-        return await EraseAsync(new ErasureScope(account, _ => true, task), includesContext: false).ConfigureAwait(false);
+        return await EraseInTurnAsync(new ErasureScope(account.Id, trace => trace, task), includesContext: false).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _turn.Dispose();
 
-    private async Task<ErasedWork> EraseAsync(ErasureScope scope, bool includesContext)
+    private async Task<ErasedWork> EraseInTurnAsync(ErasureScope scope, bool includesContext)
     {
         await _turn.WaitAsync().ConfigureAwait(false);
         try
         {
-            await foreach (var page in Journal.ReadPagesAsync(SessionActor.GetPersistenceId(scope.Session.Value)).ConfigureAwait(false))
-            {
-                page.ForEach(row => scope.Add((ISessionEvent)row.Event));
-            }
-
-            var (steps, reservations, tasks) = scope.Resolve();
-            await EraseTextAsync(new EraseSteps(scope.Session, steps, includesContext)).ConfigureAwait(false);
-            await AskAsync<ActorKeys.CallHistory, object>(new EraseResults(reservations.ConvertAll(ResultTags.ForReservation))).ConfigureAwait(false);
-            shared?.EraseRecords(reservations);
-            var erased = await DeleteAsync(tasks, scope.Session).ConfigureAwait(false);
+            var erased = await EraseAsync(scope, includesContext, visited: []).ConfigureAwait(false);
             await Journal.EraseRemainsAsync().ConfigureAwait(false);
             return erased;
         }
@@ -69,6 +61,74 @@ internal sealed class WorkEraser(ActorSystem system, IReadOnlyActorRegistry regi
         {
             _turn.Release();
         }
+    }
+
+    private async Task<ErasedWork> EraseAsync(ErasureScope scope, bool includesContext, HashSet<TaskId> visited)
+    {
+        await foreach (var page in Journal.ReadPagesAsync(SessionActor.GetPersistenceId(scope.Session.Value)).ConfigureAwait(false))
+        {
+            page.ForEach(row => scope.Add((ISessionEvent)row.Event));
+        }
+
+        var (steps, reservations, tasks) = scope.Resolve();
+        await EraseTextAsync(new EraseSteps(scope.Session, steps, includesContext)).ConfigureAwait(false);
+        await AskAsync<ActorKeys.CallHistory, object>(new EraseResults(reservations.ConvertAll(ResultTags.ForReservation))).ConfigureAwait(false);
+        shared?.EraseRecords(reservations);
+        var chains = await EraseChainsAsync(tasks, scope.Session, visited).ConfigureAwait(false);
+        if (!chains.IsComplete)
+        {
+            return chains;
+        }
+
+        var deleted = await DeleteAsync(tasks, scope.Session).ConfigureAwait(false);
+        return deleted with { Tasks = [.. chains.Tasks.Union(deleted.Tasks)] };
+    }
+
+    // A resumed task copies the text of its predecessor, possibly into another session. A chain is deleted from its ends, so that a repeat finds the rest.
+    private async Task<ErasedWork> EraseChainsAsync(List<TaskId> tasks, SessionId session, HashSet<TaskId> visited)
+    {
+        List<TaskId> covered = [];
+        visited.UnionWith(tasks);
+        foreach (var task in tasks)
+        {
+            var neighbors = await ListNeighborsAsync(task, session).ConfigureAwait(false);
+            foreach (var neighbor in neighbors.Where(visited.Add))
+            {
+                var account = await GetAccountAsync(neighbor).ConfigureAwait(false);
+                var erased =
+                    account.Handlers == HandlerStatus.Running
+                        ? new([], IsComplete: false)
+                        : await EraseAsync(new ErasureScope(account.Id, trace => trace, neighbor), includesContext: false, visited).ConfigureAwait(false);
+                covered.AddRange(erased.Tasks);
+                if (!erased.IsComplete)
+                {
+                    return new(covered, IsComplete: false);
+                }
+            }
+        }
+
+        return new(covered, IsComplete: true);
+    }
+
+    // The successor comes first, because only it can be running. The ID of a deleted task can belong to an unrelated, later task.
+    private async Task<List<TaskId>> ListNeighborsAsync(TaskId task, SessionId session)
+    {
+        var begun = await FindBegunAsync(task).ConfigureAwait(false);
+        if (begun is not null && begun.SessionId.GetRoot() != session)
+        {
+            return [];
+        }
+
+        var later = await FindBegunAsync(TaskIds.GetSuccessor(task)).ConfigureAwait(false);
+        var earlier = begun?.Request.ResumedFrom is { } resumed ? await FindBegunAsync(resumed).ConfigureAwait(false) : null;
+        TaskEvents.Begun?[] neighbors = [later?.At < begun?.At ? null : later, earlier?.At > begun?.At ? null : earlier];
+        return [.. neighbors.OfType<TaskEvents.Begun>().Select(neighbor => neighbor.Id)];
+    }
+
+    private async Task<TaskEvents.Begun?> FindBegunAsync(TaskId task)
+    {
+        var events = await Journal.ReadEventsAsync(TaskActor.GetPersistenceId(task.Value), after: 0).ConfigureAwait(false);
+        return events.Select(row => row.Event).OfType<TaskEvents.Begun>().FirstOrDefault();
     }
 
     // The first rewrite keeps a recovering actor from reading the text. The second reaches the snapshots that a running actor saved meanwhile.
@@ -90,7 +150,7 @@ internal sealed class WorkEraser(ActorSystem system, IReadOnlyActorRegistry regi
             if (await Journal.GetLastSequenceNrAsync(id).ConfigureAwait(false) is > 0 and var last)
             {
                 // The ID of a deleted task can belong to another session's task by now.
-                if ((await GetAccountAsync(task).ConfigureAwait(false)).GetRoot() != session)
+                if ((await GetAccountAsync(task).ConfigureAwait(false)).Id.GetRoot() != session)
                 {
                     continue;
                 }
@@ -115,8 +175,7 @@ internal sealed class WorkEraser(ActorSystem system, IReadOnlyActorRegistry regi
         await Journal.DeleteEntityAsync(id, last).ConfigureAwait(false);
     }
 
-    private async Task<SessionId> GetAccountAsync(TaskId task) =>
-        (await AskAsync<ActorKeys.Tasks, TaskMessages.Account>(new TaskMessages.GetAccount(task)).ConfigureAwait(false)).Id;
+    private Task<TaskMessages.Account> GetAccountAsync(TaskId task) => AskAsync<ActorKeys.Tasks, TaskMessages.Account>(new TaskMessages.GetAccount(task));
 
     private async Task<TReply> AskAsync<TKey, TReply>(object command)
         where TReply : class

@@ -97,6 +97,9 @@ public static class TrajectoryCommands
         /// <summary>Whether steps were dropped to shorten the run. A copy of their results cannot be recognized.</summary>
         public bool HasDroppedSteps { get; init; }
 
+        /// <summary>The serialized hashes of the steps before the run was shortened, or null. An erasure finds the run's trace steps by them.</summary>
+        public byte[]? Listing { get; init; }
+
         /// <summary>The delegated task that the run records, or null.</summary>
         public Tasks.RecordedTask? Task { get; init; }
 

@@ -41,7 +41,8 @@ public sealed class RunEraser
 
     private static readonly Refusal Unsettled = new(
         ErrorCodes.Conflict,
-        "The task was not deleted, because it is running or its payments are not settled. Cancel it or wait for it, then erase it again."
+        "The task was not deleted, because it or the task that resumes it is running or has unsettled payments. "
+            + "Cancel that task or wait for it, then erase it again."
     );
 
     private readonly string _self;

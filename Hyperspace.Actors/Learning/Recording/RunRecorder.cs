@@ -156,6 +156,7 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
+            Listing = command.Listing is null ? null : StepListing.Parser.ParseFrom(command.Listing),
             TaskId = command.Task?.TaskId.Value ?? "",
             StepId = command.Task?.StepId ?? "",
             Tenant = command.Task is null ? "" : command.Scope.Tenant ?? "",

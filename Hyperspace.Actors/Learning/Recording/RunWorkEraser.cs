@@ -53,12 +53,18 @@ internal sealed class RunWorkEraser(IRunDatabase database, IRunStore store, IWor
     private Task<ErasedWork> EraseStepsAsync(SessionId session, List<RunRated> changes, List<(long Number, RunWork Work)> others)
     {
         var all = others.Concat(changes.Select(change => (change.Run.Number, Work: change.Work!)));
-        var steps = new RunSteps([.. all.OrderBy(run => run.Number).Select(run => run.Work)]);
+        List<RunWork> runs = [.. all.OrderBy(run => run.Number).Select(run => run.Work)];
         var erased = changes.Select(change => change.Work).ToHashSet(ReferenceEqualityComparer.Instance);
-        return work!.EraseStepsAsync(session, step => erased.Contains(steps.FindListing(step) ?? FindUnlistedOwner(step)), includesContext: others.Count == 0);
+        return work!.EraseStepsAsync(session, Select, includesContext: others.Count == 0);
+
+        IEnumerable<TraceStep> Select(IReadOnlyList<TraceStep> trace)
+        {
+            var steps = new RunSteps(runs, trace);
+            return trace.Where(step => erased.Contains(steps.FindListing(step) ?? FindUnlistedOwner(steps, step)));
+        }
 
         // A rated task is a run of its own, and a task's account also has the steps of other workers.
-        RunWork? FindUnlistedOwner(TraceStep step) =>
+        RunWork? FindUnlistedOwner(RunSteps steps, TraceStep step) =>
             TaskCommands.FindOwner(session) is null && !(step.Kind == StepKinds.Task && store.FindTaskRun(step.Name, stepId: null) is not null)
                 ? steps.FindNext(step)
                 : null;

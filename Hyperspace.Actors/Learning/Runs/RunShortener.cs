@@ -1,4 +1,5 @@
 using System.Text;
+using Google.Protobuf;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -68,6 +69,7 @@ public static class RunShortener
             {
                 Steps = steps,
                 HasDroppedSteps = steps.Count < run.Steps.Count,
+                Listing = string.IsNullOrEmpty(run.SessionId) ? null : StepFingerprints.List(run.Steps).ToByteArray(),
             },
             $"The run was shortened to fit {TrajectoryRules.MaxSteps} steps, {MaxFieldBytes / 1024} KiB per text and {MaxRunBytes / 1024} KiB in total."
         );

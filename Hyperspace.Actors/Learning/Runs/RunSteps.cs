@@ -1,22 +1,45 @@
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>
-/// Assigns a session's trace steps to its runs. A step belongs to the first later run that lists it. A program can describe its steps freely, so a step that
-/// no run lists belongs to the next run.
+/// Assigns a session's trace steps to its runs. Each step that a run lists claims one earlier trace step. The closest matches claim first, and among equal
+/// matches the run that was recorded first.
 /// </summary>
-/// <param name="runs">The session's runs, in the order in which they were recorded.</param>
-internal sealed partial class RunSteps(IReadOnlyList<RunWork> runs)
+internal sealed class RunSteps
 {
-    // A trace and a run truncate a long text at different lengths.
-    private const int MaxComparedWords = 512;
+    // From the closest match to the loosest. A task's ID needs no other field. A duration outlasts the text of an erased step or of a full trace.
+    private static readonly (Predicate<StepFingerprint> Applies, Func<StepFingerprint, object> GetKey)[] Matches =
+    [
+        (step => step.IsTask, step => step.Name),
+        (step => step.DurationUs != 0, step => (step.Name, step.Input, step.Output, step.DurationUs)),
+        (step => step.DurationUs != 0, step => (step.Name, step.Input, step.DurationUs)),
+        (step => step.Output != 0, step => (step.Name, step.Input, step.Output)),
+        (step => step.Output != 0, step => (step.Input, step.Output)),
+        (step => step.DurationUs != 0, step => (step.Name, step.DurationUs)),
+        (_ => true, step => (step.Name, step.Input)),
+        (step => step.Input != 0, step => step.Input),
+        (step => step is { Input: 0, Output: not 0 }, step => step.Output),
+    ];
 
-    private readonly ILookup<ulong, int> _listing = runs.Index()
-        .SelectMany(run => run.Item.Texts, (run, text) => (text, run.Index))
-        .ToLookup(p => p.text, p => p.Index);
+    private readonly IReadOnlyList<RunWork> _runs;
+    private readonly Dictionary<(string, DateTimeOffset, string?), RunWork> _owners = [];
+
+    /// <summary>Assigns the listed steps.</summary>
+    /// <param name="runs">The session's runs, in the order in which they were recorded.</param>
+    /// <param name="trace">The session's steps, including the corrected versions of a step.</param>
+    public RunSteps(IReadOnlyList<RunWork> runs, IEnumerable<TraceStep> trace)
+    {
+        _runs = runs;
+        var steps = trace.OrderBy(step => step.StartedAt).Select(step => (Step: step, Print: StepFingerprints.Create(step))).ToList();
+        var unmatched = runs.Index().SelectMany(run => run.Item.Steps, (run, print) => (Run: run.Index, Print: print)).ToList();
+        foreach (var (applies, getKey) in Matches)
+        {
+            var candidates = steps.ToLookup(step => getKey(step.Print), step => step.Step);
+            unmatched = unmatched.FindAll(listed => !applies(listed.Print) || !(TryClaim(listed.Run, candidates[getKey(listed.Print)]) || listed.Print.IsTask));
+        }
+    }
 
     /// <summary>Returns a run's links, or null if it has neither a task nor a session of its own scope.</summary>
     public static RunWork? Describe(RunContent content, long recordedMs)
@@ -27,44 +50,37 @@ internal sealed partial class RunSteps(IReadOnlyList<RunWork> runs)
             return null;
         }
 
-        // Many calls have the same output, so it identifies only a step without input.
-        var texts = content.Run.Steps.Select(step => step.Input.Length > 0 ? step.Input : step.Output).Append(content.Run.Input);
-        var tasks = content.Run.Steps.Where(step => step.Kind == StepKinds.Task).Select(step => step.Name);
         return new()
         {
             SessionId = session,
             TaskId = content.TaskId,
             StepId = content.StepId,
             RecordedMs = recordedMs,
-            Texts = { session.Length == 0 ? [] : Hash([.. texts, .. tasks]) },
+            Steps = { session.Length == 0 ? [] : StepFingerprints.List(content) },
         };
     }
 
-    /// <summary>Returns the first later run that lists a step, or null.</summary>
-    public RunWork? FindListing(TraceStep step) =>
-        Hash([step.Input, step.Output, step.Kind == StepKinds.Task ? step.Name : null])
-            .SelectMany(text => _listing[text])
-            .Order()
-            .Select(index => runs[index])
-            .FirstOrDefault(run => Follows(run, step));
+    /// <summary>Returns the run that lists a step, or null.</summary>
+    public RunWork? FindListing(TraceStep step) => _owners.GetValueOrDefault(Identify(step));
 
     /// <summary>Returns the first run that was recorded after a step began, or null.</summary>
-    public RunWork? FindNext(TraceStep step) => runs.FirstOrDefault(run => Follows(run, step));
+    public RunWork? FindNext(TraceStep step) => _runs.FirstOrDefault(run => Follows(run, step));
 
     private static bool Follows(RunWork run, TraceStep step) => step.StartedAt.ToUnixTimeMilliseconds() <= run.RecordedMs;
 
-    // Programs differ in the spaces, escapes and member order of their JSON.
-    private static IEnumerable<ulong> Hash(string?[] texts) =>
-        from text in texts
-        where text is not (null or TraceStep.TaskReference)
-        let unescaped = Escape().Replace(text, escape => $"{(char)Convert.ToInt32(escape.Value[2..], 16)}")
-        let words = Word().Matches(unescaped).Take(MaxComparedWords).Select(word => word.Value).Order(StringComparer.Ordinal).ToArray()
-        where words.Length > 0
-        select (ulong)RunKeys.HashToNumber(words);
+    private static (string, DateTimeOffset, string?) Identify(TraceStep step) => (step.Name, step.StartedAt, step.Input);
 
-    [GeneratedRegex(@"\\u[0-9a-fA-F]{4}")]
-    private static partial Regex Escape();
+    // A run that lists the whole trace repeats the steps of earlier runs. Such a step matches, so it must not go on to claim a similar one.
+    private bool TryClaim(int run, IEnumerable<TraceStep> candidates)
+    {
+        var earlier = candidates.TakeWhile(step => Follows(_runs[run], step));
+        var free = earlier.Where(step => FindListing(step) is null);
+        var sincePreviousRun = free.Where(step => run == 0 || !Follows(_runs[run - 1], step));
+        if ((sincePreviousRun.FirstOrDefault() ?? free.LastOrDefault()) is { } claimed)
+        {
+            _owners[Identify(claimed)] = _runs[run];
+        }
 
-    [GeneratedRegex(@"\w+")]
-    private static partial Regex Word();
+        return earlier.Any();
+    }
 }

@@ -198,6 +198,106 @@ public sealed class WorkErasureTests : VirtualTimeTest
         await AssertNoMarkerAsync();
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task Users_with_the_same_request_each_own_the_step_that_they_list(bool isTask, bool isJaneFirst)
+    {
+        var answers = new Queue<string>(["zebra1x", "okapi1"]);
+        await using var worker = await TaskAgent.ServeAsync(_ada, TaskType, AnswerAsync);
+        await using var tool = await TaskAgent.OfferAsync(_ada, "orders", AnswerAsync, price: 0, maxConcurrency: 1);
+        var session = (await _ada.CallAsync(new StateBegin(1))).Id;
+        for (var i = 0; i < 2; i++)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(5));
+            await (
+                isTask
+                    ? _ada.CallAsync(new RecursiveRun("my orders", TaskType, SessionId: session))
+                    : (Task)_ada.CallAsync(new ToolInvoke($"{_ada.Id}/orders", session, ApiJson.From(new { })))
+            );
+        }
+
+        var trace = (await _ada.CallAsync(new StateGet(session))).Trace;
+        (string User, RunStep Step)[] runs = [("jane", trace[0]), ("ben", trace[1])];
+        foreach (var (user, step) in isJaneFirst ? runs : runs.Reverse())
+        {
+            await _ada.CallAsync(new SelfImprovingRecordTrajectory(TaskType, [step], 1, "my orders", SessionId: session, User: user));
+        }
+
+        await _ada.CallAsync(new RunsErase("jane"));
+
+        Assert.Contains("okapi1", await ReadAsync(session));
+        Assert.Equal(isTask, $"{await _ada.CallAsync("recursive.list")}".Contains(trace[1].Name));
+        await AssertNoMarkerAsync();
+
+        Task<JsonNode?> AnswerAsync(TaskAgent agent, JsonNode request) => Task.FromResult<JsonNode?>(answers.Dequeue());
+    }
+
+    [Fact]
+    public async Task Step_that_is_listed_only_by_its_input_claims_one_call()
+    {
+        await using var tool = await OfferAsync(_ada, price: 0);
+        var session = (await _ada.CallAsync(new StateBegin(1))).Id;
+        await CallAsync(_ada, session, "orders");
+        await CallAsync(_ada, session, "orders");
+        await RecordAsync(session, "jane", "orders");
+        await RecordAsync(session, "ben", "orders");
+
+        await _ada.CallAsync(new RunsErase("jane"));
+
+        Assert.Equal(["[erased]", """{"text":"orders"}"""], (await _ada.CallAsync(new StateGet(session))).Trace.Select(step => $"{step.Input}"));
+    }
+
+    [Theory]
+    [InlineData(TrajectoryRules.MaxSteps + 10, 1)]
+    [InlineData(40, 400)]
+    public async Task Shortened_run_owns_every_step_that_it_listed(int steps, int words)
+    {
+        await using var tool = await OfferAsync(_ada, price: 0);
+        var session = (await _ada.CallAsync(new StateBegin(1))).Id;
+        for (var i = 0; i < steps; i++)
+        {
+            await CallAsync(_ada, session, $"zebra1x {i} {string.Join(' ', Enumerable.Repeat("considerations", words))}");
+        }
+
+        await CallAsync(_ada, session, "okapi1");
+        var trace = (await _ada.CallAsync(new StateGet(session))).Trace;
+        await RecordAsync(session, "ben", "okapi1");
+        var run = await _ada.CallAsync(new SelfImprovingRecordTrajectory(TaskType, [.. trace.Take(steps)], 1, SessionId: session, User: "jane"));
+        Assert.Contains("shortened", run.Warning);
+
+        await _ada.CallAsync(new RunsErase("jane"));
+
+        Assert.Contains("okapi1", await ReadAsync(session));
+        await AssertNoMarkerAsync();
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task Task_is_deleted_with_its_whole_chain_of_resumed_tasks(int erased, bool hasSession)
+    {
+        var session = hasSession ? (await _ada.CallAsync(new StateBegin(1))).Id : null;
+        List<string> chain = [(await _ada.CallAsync(new RecursiveRun("zebra1x", Plan: new([new("a", Approval: "Go?")]), SessionId: session))).TaskId];
+        await _ada.CallAsync(new RecursiveCancel(chain[0]));
+        foreach (var payer in new[] { session, (await _ada.CallAsync(new StateBegin(1))).Id })
+        {
+            chain.Add((await _ada.CallAsync(new RecursiveResume(chain[^1], payer))).TaskId);
+            Assert.Equal(ErrorCodes.Conflict, await _ada.CallAsync(new RunsErase(Id: chain[^1])).ErrorCodeAsync());
+            Assert.Equal(ErrorCodes.Conflict, await _ada.CallAsync(new RunsErase(Id: chain[0])).ErrorCodeAsync());
+            await _ada.CallAsync(new RecursiveCancel(chain[^1]));
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        await _ada.CallAsync(new RunsErase(Id: chain[erased]));
+
+        Assert.DoesNotContain("task_", $"{await _ada.CallAsync("recursive.list")}");
+        await AssertNoMarkerAsync();
+    }
+
     private static Task<TaskAgent> ServeAsync(TestPeer peer, double price = 0) =>
         TaskAgent.ServeAsync(peer, TaskType, (_, task) => Task.FromResult<JsonNode?>($"Done: {task["task"]} {task["data"]?["text"]}"), price);
 
