@@ -64,6 +64,18 @@ class OnePeer(unittest.IsolatedAsyncioTestCase):
 
 
 class TypedFunctions(OnePeer):
+    async def test_exception_is_logged_without_the_callers_control_characters(self) -> None:
+        def quote(text: str) -> str:
+            raise ValueError(text)
+
+        tool = await self.client.tool.offer(quote, description="Fails with its input.")
+        with self.assertLogs("hap_sdk", "ERROR") as logs:
+            for text in ("a\x1b[31m\x07\x9b\rb\n\tc", "plain\n\ttext"):
+                with self.assertRaises(HAPError):
+                    await self.client.tool.call(tool, {"text": text})
+        self.assertTrue(logs.output[0].endswith("ValueError: a\\x1b[31m\\x07\\x9b\\x0db\n\tc"), ascii(logs.output[0]))
+        self.assertEqual("plain\n\ttext", str(logs.records[-1].exc_info[1]))
+
     async def test_invalid_answer_repeats_its_question_and_keeps_the_other_answers(self) -> None:
         def order(task: Task) -> Union[str, Question]:
             if len(task.answers or ()) < 2:

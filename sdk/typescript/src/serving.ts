@@ -161,7 +161,7 @@ export class Server implements Offer {
       const output = (await runHandler(task, () => runOnBehalfOf(assigned as AssignedTask, () => this.#service.run(assigned as never, signal)))) ?? null
       work.result = { output: withLinks(output), ...(task?.runs.length ? { runs: task.runs } : {}) }
     } catch (error) {
-      if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
+      if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, toLoggable(error))
       // The error's message can quote the input.
       if (error instanceof TaskError) console.warn(`The handler of ${this.id} rejected the input of ${work.id}. The caller has the reason.`)
       if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
@@ -213,6 +213,13 @@ export class Server implements Offer {
   #dropAll(): void {
     for (const id of this.#running.keys()) this.#drop(id)
   }
+}
+
+/** Returns an error, or its escaped text if it has control characters. An error can quote a caller's input, which must not control a terminal. */
+function toLoggable(error: unknown): unknown {
+  const text = typeof error === 'string' ? error : inspect(error)
+  const escaped = text.replace(/(?![\t\n]|\r\n)\p{Cc}/gu, control => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`)
+  return escaped === text ? error : escaped
 }
 
 /** Describes an exception for the peer, which decides who may read it. */

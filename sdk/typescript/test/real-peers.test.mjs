@@ -77,6 +77,17 @@ test('a worker is paid for a completed task, and a thrown error fails the task',
   await serving.close()
 })
 
+test("a handler's error is logged without the caller's control characters", { skip }, async t => {
+  const log = t.mock.method(console, 'error', () => {})
+  const quote = ({ text }) => Promise.reject(text.startsWith('text') ? text : new Error(text))
+  const offered = await worker.tool.offer(quote, { description: 'Fails with its input.' })
+  for (const text of ['a\x1b[31m\x07\x9b\rb\n\tc', 'text\x1b', 'plain\n\ttext']) await assert.rejects(worker.tool.call(offered, { text }))
+  await offered.close()
+  const [escaped, text, plain] = log.mock.calls.map(call => call.arguments[1])
+  assert.ok(escaped.startsWith('Error: a\\x1b[31m\\x07\\x9b\\x0db\n\tc\n    at '))
+  assert.deepEqual([text, plain.message], ['text\\x1b', 'plain\n\ttext'])
+})
+
 test('a name that is served again gets the new handler, which can delegate to its only slot', { skip }, async () => {
   const old = await worker.recursive.serve('countdown', () => 'outdated')
   const run = async (left, budget) => (await worker.recursive.run({ task: { left }, taskType: 'countdown', budget, timeoutMs: 60_000 })).output

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import time
 import traceback
 from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Type
@@ -28,6 +29,7 @@ _MAX_UNSENT_RESULTS = 100
 # The peer closes the connection on a larger request, which would look like an outage.
 _MAX_RESULT_BYTES = 4 * 1024 * 1024 - 1024
 _FINAL_CODES = ("UNAUTHORIZED", "OPERATION_DENIED", "INVALID_PARAMS", "CONFLICT")
+_CONTROL = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 _log = logging.getLogger("hap_sdk")
 
 
@@ -206,7 +208,7 @@ class Offer(Startable):
                 _log.warning("The handler of %s rejected the input of %s. %s", self.id, work._id, reason)
                 result = {**_failure(error), "rejected": True}
             else:
-                _log.exception("The handler of %s failed in %s.", self.id, work._id)
+                _log_exception(f"The handler of {self.id} failed in {work._id}.")
                 result = {"error": f"The {'function' if self._serves_calls else 'worker'} failed with an unexpected error.", "exception": _fault(error)}
         if not work.is_cancelled:
             work._result = result
@@ -240,7 +242,7 @@ class Offer(Startable):
                     work._run = BackgroundTask(lambda: self._send(work))
             elif "output" in result and code != "NOT_FOUND":
                 # The output is not valid JSON or is too large.
-                _log.warning("The result of %s in %s cannot be sent, so the work fails: %s", self.id, work._id, _failure(error)["error"])
+                _log.warning("The result of %s in %s cannot be sent, so the work fails: %s", self.id, work._id, _escape(_failure(error)["error"]))
                 work._result = {"error": f"{code}: {_failure(error)['error']}"} if code == "TOO_LARGE" else _failure(error)
                 await self._send(work)
             elif self._serves_calls:
@@ -264,6 +266,19 @@ class Offer(Startable):
     def _drop_all(self) -> None:
         for work_id in list(self._running):
             self._drop(work_id)
+
+
+def _log_exception(message: str) -> None:
+    """Log the current exception. It can quote a caller's input, which must not control a terminal."""
+    stack = traceback.format_exc()
+    if _CONTROL.search(stack):
+        _log.error("%s\n%s", message, _escape(stack).rstrip())
+    else:
+        _log.exception(message)
+
+
+def _escape(text: str) -> str:
+    return _CONTROL.sub(lambda control: f"\\x{ord(control[0]):02x}", text)
 
 
 def _fault(error: BaseException) -> Mapping[str, Any]:
