@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, cast
 
 from .errors import Mismatch
@@ -33,25 +33,26 @@ def match_names(given: dict[str, Any], declared: Collection[str], path: str) -> 
     return matched
 
 
-def match_schema(value: Any, schemas: list[Any], definitions: Mapping[str, Any], path: str) -> Any:
-    """Apply ``match_names`` to every object in a value, by the JSON Schemas that describe the value."""
+def match_schema(value: Any, schemas: list[Any], definitions: Mapping[str, Any], path: str, visit: Callable[[Any, list[Any], str], None]) -> Any:
+    """Apply ``match_names`` to every object in a value, by the JSON Schemas that describe the value. Visit each other part with its schemas and path."""
+    nodes = [node for schema in schemas for node in _expand(schema, definitions, frozenset())]
     # A file is a subclass of dict.
     if not isinstance(value, (dict, list)) or hasattr(cast(object, value), "_transfers"):
+        visit(value, nodes, path)
         return cast(Any, value)
-    nodes = [node for schema in schemas for node in _expand(schema, definitions, frozenset())]
     if isinstance(value, list):
 
         def match_item(index: int, item: Any) -> Any:
             rules = [rule for node in nodes for rule in node.get("prefixItems", [])[index : index + 1] or [node.get("items")]]
-            return match_schema(item, rules, definitions, f"{path}[{index}]")
+            return match_schema(item, rules, definitions, f"{path}[{index}]", visit)
 
         return [match_item(index, item) for index, item in enumerate(cast("list[Any]", value))]
     declared: dict[str, list[Any]] = {}
     for name, schema in (member for node in nodes for member in node.get("properties", {}).items()):
         declared.setdefault(name, []).append(schema)
-    others = [node.get("additionalProperties") for node in nodes]
+    others = [rule for node in nodes for rule in (node.get("additionalProperties"), *node.get("patternProperties", {}).values())]
     return {
-        name: match_schema(member, declared.get(name, others), definitions, f"{path}.{name if name in declared else '*'}")
+        name: match_schema(member, declared.get(name, others), definitions, f"{path}.{name if name in declared else '*'}", visit)
         for name, member in match_names(cast("dict[str, Any]", value), declared, path).items()
     }
 

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import importlib
 import json
 import logging
+import math
 import sys
 import uuid
+from collections import deque
 from contextvars import ContextVar
-from decimal import Decimal
+from decimal import Decimal, InvalidOperation
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Set, Tuple, cast
 
-from ._json import LongDecimal, fits_float
+from ._json import LongDecimal, dumps, fits_float
+from ._layout import FLOAT, create_layout
 from ._names import match_schema
 from .errors import Mismatch
 from .records import Record
@@ -54,24 +58,29 @@ def adapt(hint: Any, definitions: Dict[str, Any]) -> Tuple[Dict[str, Any], Calla
     try:
         adapter = create_adapter(hint)
         schema = _create_schema(adapter, definitions)
+        layout = create_layout(adapter)
     except (pydantic.PydanticUserError, NameError) as error:
         reason = str(error).split(". ")[0].splitlines()[0].rstrip(".")
         raise TypeError(f"{name} cannot be read from JSON: {reason}. {_SUPPORTED}, or a pydantic model that has a JSON Schema.") from error
     members: Set[str] = {member for part in _walk([schema, definitions]) if isinstance(part, dict) for member in cast(Any, part).get("properties") or ()}
 
     def convert(value: Any, path: str) -> Any:
-        value = match_schema(value, [schema], definitions, path)
-        parts = list(_walk(value))
-        # A strict model accepts a date or an enum only from JSON, but JSON cannot hold a file, and pydantic's parser rounds a long decimal.
-        needs_objects = any(isinstance(part, LongDecimal) or (isinstance(part, Record) and hasattr(type(part), "_transfers")) for part in parts)
+        rounded: Dict[str, str] = {}
+
+        def note_rounding(part: Any, schemas: List[Any], place: str) -> None:
+            if any(FLOAT.items() <= node.items() for node in schemas) and _is_too_long(part):
+                rounded.setdefault(repr(float(Decimal(part))), place)
+
+        value = match_schema(value, [layout], layout.get("$defs", {}), path, note_rounding)
         try:
-            result = adapter.validate_python(value) if needs_objects else adapter.validate_json(json.dumps(value))
+            result = _validate(adapter, value)
         except pydantic.ValidationError as error:
             first, *others = [_describe(problem, value, path, members) for problem in error.errors()[:_MAX_LISTED_ERRORS]]
             raise Mismatch(first.path, first.problem, first.detail, others) from None
-        rounded = {float(Decimal(part)) for part in parts if type(part) in (int, LongDecimal) and not fits_float(part)}
-        if rounded and any(type(part) is float and part in rounded for part in _walk(adapter.dump_python(result, warnings=False))):
-            raise Mismatch(path, "has a number with more digits than a float holds", "Round it, or declare a Decimal")
+        # A union can have chosen another type than float.
+        for part in _walk_objects(result, set()) if rounded else ():
+            if type(part) is float and repr(part) in rounded:
+                raise Mismatch(rounded[repr(part)], "has more digits than a float holds", "Round it, or declare a Decimal")
         return result
 
     return schema, convert
@@ -86,6 +95,8 @@ def dump(value: Any) -> Any:
             data = value.model_dump(mode="json", by_alias=True)
         else:
             data = sys.modules["pydantic_core"].to_jsonable_python(value, by_alias=True)
+        if any(isinstance(part, LongDecimal) or _is_not_finite(part) for part in _walk_objects(value, set())):
+            data = _restore_numbers(data, sys.modules["pydantic"].TypeAdapter(Any).dump_python(value, by_alias=True))
     except Exception as error:
         # A serializer's own message can quote the value.
         raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Use JSON data, or a dataclass or model whose members are.") from error
@@ -143,6 +154,49 @@ def _warn_of_mask(model: Any) -> None:
     _log.warning("A secret of %s is sent as '%s'. If the receiver needs its value, declare the field as str.", model.__name__, _MASK)
 
 
+def _validate(adapter: Any, value: Any) -> Any:
+    """A strict model accepts a date or an enum only from JSON, but JSON cannot hold a file, and pydantic's parser rounds a long decimal."""
+    parts = list(_walk(value))
+    if any(isinstance(part, Record) and hasattr(type(part), "_transfers") for part in parts):
+        return adapter.validate_python(value)
+    if not any(isinstance(part, LongDecimal) for part in parts):
+        return adapter.validate_json(json.dumps(value))
+    try:
+        return adapter.validate_python(value)
+    except sys.modules["pydantic"].ValidationError:
+        # The JSON decides whether the value is strictly valid, and the objects supply the digits.
+        adapter.validate_json(dumps(value))
+        return adapter.validate_python(value, strict=False)
+
+
+def _is_too_long(part: Any) -> bool:
+    """Return whether a value is a number, or the text of one, that a float would round."""
+    try:
+        return (type(part) in (int, LongDecimal) or (type(part) is str and Decimal(part).is_finite())) and not fits_float(Decimal(part))
+    except InvalidOperation:
+        return False
+
+
+def _is_not_finite(part: Any) -> bool:
+    return isinstance(part, float) and not math.isfinite(part)
+
+
+def _restore_numbers(data: Any, original: Any) -> Any:
+    """Undo two changes of pydantic's JSON: a LongDecimal to a string, and NaN or infinity to null. Encoding then rejects the latter."""
+    if (data is None and _is_not_finite(original)) or (isinstance(original, LongDecimal) and data == str(original)):
+        return original
+    if isinstance(original, (set, frozenset)) and isinstance(data, list):
+        # The order of a set's copy can differ.
+        numbers = {None if _is_not_finite(item) else str(item): item for item in cast(Any, original) if _is_not_finite(item) or isinstance(item, LongDecimal)}
+        return [numbers.get(item, item) if isinstance(item, (str, type(None))) else item for item in cast(List[Any], data)]
+    parts = _list_parts(original)
+    if isinstance(data, list) and len(parts) == len(cast(Any, data)):
+        return list(map(_restore_numbers, cast(List[Any], data), parts))
+    if isinstance(data, dict) and len(parts) == len(cast(Any, data)):
+        return {name: _restore_numbers(member, part) for (name, member), part in zip(cast(Dict[str, Any], data).items(), parts)}
+    return cast(Any, data)
+
+
 def _create_schema(adapter: Any, definitions: Dict[str, Any]) -> Dict[str, Any]:
     schema, prefix = adapter.json_schema(), ""
     if any(definitions.get(name, part) != part for name, part in schema.get("$defs", {}).items()):
@@ -173,9 +227,29 @@ def _describe(error: Mapping[str, Any], value: Any, path: str, members: Set[str]
 
 def _walk(value: Any) -> Iterator[Any]:
     yield value
-    if isinstance(value, (dict, list, tuple, set, frozenset)):
-        for part in cast(Any, value.values() if isinstance(value, dict) else value):
-            yield from _walk(part)
+    for part in _list_parts(value):
+        yield from _walk(part)
+
+
+def _walk_objects(value: Any, seen: Set[int]) -> Iterator[Any]:
+    """Also enter models and dataclasses, whose excluded fields can form a cycle."""
+    if id(value) in seen:
+        return
+    seen.add(id(value))
+    yield value
+    parts: List[Any] = _list_parts(value)
+    if hasattr(type(cast(object, value)), "__pydantic_extra__"):
+        parts = [value.__dict__, value.__pydantic_extra__]
+    elif dataclasses.is_dataclass(value):
+        parts = [getattr(value, field.name, None) for field in dataclasses.fields(value)]
+    for part in parts:
+        yield from _walk_objects(part, seen)
+
+
+def _list_parts(value: Any) -> List[Any]:
+    if isinstance(value, dict):
+        return list(cast(Any, value).values())
+    return list(cast(Any, value)) if isinstance(value, (list, tuple, set, frozenset, deque)) else []
 
 
 def _restore(data: Any, files: Mapping[str, Any]) -> Any:

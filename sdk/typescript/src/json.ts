@@ -35,7 +35,9 @@ export function parseJson(json: string, revive?: (value: unknown) => unknown): u
 
 /** Returns a value as JSON, with the digits of each bigint. Throws a TypeError for a value that JSON would change, such as NaN or a Map. */
 export function stringifyJson(value: unknown): string {
-  return JSON.stringify(value, (name, member: unknown) => {
+  return JSON.stringify(value, function (this: Record<string, unknown>, name, member: unknown) {
+    // The member is the result of toJSON, which is null for an invalid Date.
+    if (member === null && this[name] instanceof Date) throw new TypeError('JSON cannot hold an invalid Date. Use a valid one, or null.')
     if (typeof member === 'number' && !Number.isFinite(member)) throw new TypeError(`JSON cannot hold ${member}. Use null or a string.`)
     if (member instanceof Map || member instanceof Set) throw new TypeError('JSON cannot hold a Map or a Set. Use an object or an array.')
     return writeBigInt(name, member)

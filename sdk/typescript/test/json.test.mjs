@@ -11,5 +11,7 @@ test('a number that would be rounded keeps its digits', () => {
 })
 
 test('a value that JSON would change is rejected', () => {
-  for (const value of [NaN, Infinity, new Map([[1, 2]]), new Set([1])]) assert.throws(() => stringifyJson({ value }), /JSON cannot hold/)
+  for (const value of [NaN, Infinity, new Date(NaN), [new Date(NaN)], new Map([[1, 2]]), new Set([1])])
+    assert.throws(() => stringifyJson({ value }), /JSON cannot hold/)
+  assert.equal(stringifyJson([new Date(0), null]), '["1970-01-01T00:00:00.000Z",null]')
 })
