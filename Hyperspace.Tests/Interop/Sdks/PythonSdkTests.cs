@@ -46,6 +46,7 @@ public class PythonSdkTests
             "tests.test_functions",
             "tests.test_typed",
             "tests.test_values",
+            "tests.test_model_values",
             "tests.test_calls"
         );
 
