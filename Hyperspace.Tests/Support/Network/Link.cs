@@ -133,6 +133,9 @@ internal sealed class Link(TimeProvider time, int seed = 0)
                 await _incoming.Reader.WaitToReadAsync(either.Token).ConfigureAwait(false);
                 _incoming.Reader.TryPeek(out var segment);
                 await link.TravelAsync(segment.Arrival - link.Now, either.Token).ConfigureAwait(false);
+
+                // The cancellation's callbacks run on the thread pool, so healing the link right after a reset can overtake them.
+                Closed.ThrowIfCancellationRequested();
                 return segment.Bytes.Length > 0 && _incoming.Reader.TryRead(out _) ? segment.Bytes : [];
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
