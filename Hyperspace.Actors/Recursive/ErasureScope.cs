@@ -38,7 +38,7 @@ internal sealed class ErasureScope(SessionId target, StepSelector select, TaskId
         // An interrupted erasure can have left the task or the files of a step without text.
         var own = GetTask(target);
         var trace = _steps.Where(step => step.Account == own).Select(step => step.Step).ToList();
-        var included = select(trace).Concat(trace.Where(step => step.Input == TraceText.ErasedPlaceholder)).ToHashSet(ReferenceEqualityComparer.Instance);
+        var included = select(trace).Concat(trace.Where(step => step.Input == TraceContent.Erased)).ToHashSet(ReferenceEqualityComparer.Instance);
         var selected = _steps.Where(step => included.Contains(step.Step)).Select(step => step.Task).Prepend(task?.Value);
         var tasks = selected.OfType<string>().Distinct().ToList();
         var covered = tasks.ToHashSet();

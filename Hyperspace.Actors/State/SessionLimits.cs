@@ -12,7 +12,7 @@ internal static class SessionLimits
     public const int MaxContextBytes = 64 * 1024;
 
     /// <summary>The maximum number of steps in a session's trace. Older steps are dropped, and still count in the totals.</summary>
-    public const int MaxSteps = 10_000;
+    public const int MaxSteps = Contracts.State.TraceContent.MaxSteps;
 
     /// <summary>The number of tools, payees and tasks for which a session keeps separate total costs. Further ones share a total.</summary>
     public const int MaxTotals = 10_000;
@@ -51,7 +51,7 @@ internal static class SessionLimits
     public const int MaxStepNameBytes = 256;
 
     /// <summary>The maximum number of bytes of an operation's input or output that are stored in the session's trace.</summary>
-    public const int MaxStepTextBytes = 16 * 1024;
+    public const int MaxStepTextBytes = Contracts.State.TraceContent.MaxStepTextBytes;
 
     /// <summary>The maximum number of bytes of an operation's error message that are stored in the session's trace.</summary>
     public const int MaxErrorBytes = 2 * 1024;

@@ -95,7 +95,7 @@ internal sealed record SessionTrace
         var steps = Steps.ConvertAll(step => step.Index < index ? step with { Input = Expire(step.Input), Output = Expire(step.Output) } : step);
         return this with { Steps = steps, TextBytes = steps.Sum(TraceText.GetTextBytes) };
 
-        static string? Expire(string? text) => text is null ? null : TraceText.ExpiredPlaceholder;
+        static string? Expire(string? text) => text is null ? null : TraceContent.Expired;
     }
 
     private static (string, string) GetTotalKey(ImmutableDictionary<(string, string), Amount> totals, (string Kind, string Name) step) =>

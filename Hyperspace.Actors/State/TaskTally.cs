@@ -50,7 +50,7 @@ internal sealed partial record TaskTally
         }
 
         var others = group.Count > 1 ? Failures.SetItem(pattern, group with { Count = group.Count - 1 }) : Failures.Remove(pattern);
-        var reason = ErrorText.Format(ErrorText.GetKnownCode(group.Reason), TraceText.ErasedPlaceholder);
+        var reason = ErrorText.Format(ErrorText.GetKnownCode(group.Reason), TraceContent.Erased);
         return (this with { Failures = others }).Put(new(reason, 1, task.Workers));
     }
 

@@ -40,5 +40,5 @@ internal static class TaskText
         static Refusal TimedOut(object command, TimeSpan timeout) => new(ErrorCodes.Timeout, "The task did not respond.");
     }
 
-    private static string? Resolve(string? stored, string? text) => stored == Reference ? TraceText.Redact(text) ?? TraceText.ExpiredPlaceholder : stored;
+    private static string? Resolve(string? stored, string? text) => stored == Reference ? TraceText.Redact(text) ?? TraceContent.Expired : stored;
 }

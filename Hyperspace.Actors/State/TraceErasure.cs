@@ -18,7 +18,7 @@ internal sealed record EraseSteps(SessionId SessionId, long[] Steps, bool Includ
 internal sealed class TraceErasure(EraseSteps command)
 {
     /// <summary>The JSON that replaces a session's context or result.</summary>
-    public const string ErasedJson = $"\"{TraceText.ErasedPlaceholder}\"";
+    public const string ErasedJson = $"\"{TraceContent.Erased}\"";
 
     private readonly HashSet<long> _keys = [.. command.Steps];
 
@@ -74,11 +74,9 @@ internal sealed class TraceErasure(EraseSteps command)
     private static TraceStep Erase(TraceStep step) =>
         step with
         {
-            Input = step.Input is null ? null : TraceText.ErasedPlaceholder,
+            Input = step.Input is null ? null : TraceContent.Erased,
             Output = EraseOutput(step.Output),
-            Error = step.Error is null or TraceStep.TaskCanceled
-                ? step.Error
-                : ErrorText.Format(ErrorText.GetKnownCode(step.Error), TraceText.ErasedPlaceholder),
+            Error = step.Error is null or TraceStep.TaskCanceled ? step.Error : ErrorText.Format(ErrorText.GetKnownCode(step.Error), TraceContent.Erased),
         };
 
     // The line that names a recovered result decides whether a replay keeps the step's account.
@@ -87,7 +85,7 @@ internal sealed class TraceErasure(EraseSteps command)
         {
             null => null,
             _ when output.StartsWith(TraceStep.RecoveredPrefix, StringComparison.Ordinal) => output.Split('\n')[0],
-            _ => TraceText.ErasedPlaceholder,
+            _ => TraceContent.Erased,
         };
 
     private bool Includes(TraceStep step) => _keys.Contains(GetKey(step));

@@ -8,15 +8,6 @@ namespace Hyperspace.Actors.State;
 /// <summary>Measures and truncates the text in a session's trace.</summary>
 internal static class TraceText
 {
-    /// <summary>The placeholder that replaces an old input or output once the trace has reached <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
-    public const string OmittedPlaceholder = "[left out: the session's trace is full]";
-
-    /// <summary>The placeholder that replaces an input or output after the retention period.</summary>
-    public const string ExpiredPlaceholder = "[deleted after the retention period]";
-
-    /// <summary>The placeholder that replaces the text of an erased run's step.</summary>
-    public const string ErasedPlaceholder = "[erased]";
-
     private const int MaxRecoveredLineBytes = 320;
 
     /// <summary>Truncates the text of one step to the size limits.</summary>
@@ -38,7 +29,7 @@ internal static class TraceText
         var output = IsRecovered(step) ? Truncate(step.Output!.Split('\n')[0], MaxRecoveredLineBytes) : Drop(step.Output);
         return step with { Input = Drop(step.Input), Output = output };
 
-        static string? Drop(string? text) => GetByteCount(text) == 0 ? text : OmittedPlaceholder;
+        static string? Drop(string? text) => GetByteCount(text) == 0 ? text : TraceContent.Omitted;
     }
 
     /// <summary>Returns whether a step's output names a result that was lost, and that the seller sent instead of a refund.</summary>
@@ -51,8 +42,7 @@ internal static class TraceText
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
 
     /// <summary>Returns the UTF-8 size of a string, or 0 for null and for a placeholder.</summary>
-    public static int GetByteCount(string? text) =>
-        text is null or OmittedPlaceholder or ExpiredPlaceholder or ErasedPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
+    public static int GetByteCount(string? text) => TraceContent.IsAbsent(text) ? 0 : Encoding.UTF8.GetByteCount(text);
 
     /// <summary>
     /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes

@@ -24,7 +24,7 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
     /// <summary>Saves feedback with its run, or seals it for the member that has the run.</summary>
     public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
-        if (TaskRecorder.IsTaskId(submitted.RunId))
+        if (RunKeys.IsTaskId(submitted.RunId))
         {
             return await RateTaskAsync(submitted, scope, leader).ConfigureAwait(false);
         }

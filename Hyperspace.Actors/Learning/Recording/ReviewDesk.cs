@@ -83,7 +83,7 @@ public sealed class ReviewDesk
     /// <summary>Returns a run, or a completed task that has none yet. Returns null if the reviewer may not see it.</summary>
     public async Task<ListedRun?> FindAsync(string id, Reviewer reviewer)
     {
-        if (TaskRecorder.IsTaskId(_runs.ToRunId(id)))
+        if (RunKeys.IsTaskId(_runs.ToRunId(id)))
         {
             return await _tasks.FindAsync(id, reviewer).ConfigureAwait(false);
         }

@@ -122,7 +122,7 @@ public sealed class RunEraser
     public Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope) =>
         RunFile.GuardAsync<RunsErased>(async () =>
         {
-            var task = TaskRecorder.IsTaskId(runId) ? runId : null;
+            var task = RunKeys.IsTaskId(runId) ? runId : null;
             runId = _runs.ToRunId(runId);
             await PrepareAsync(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
             if (await _runs.FindOwnAsync(runId, scope).ConfigureAwait(false) is not { } run)

@@ -130,7 +130,7 @@ public sealed class RunInventory
     }
 
     /// <summary>Returns the ID of a task's run. Any other ID is unchanged.</summary>
-    internal string ToRunId(string id) => TaskRecorder.IsTaskId(id) ? _store.FindTaskRun(id, stepId: null) ?? id : id;
+    internal string ToRunId(string id) => RunKeys.IsTaskId(id) ? _store.FindTaskRun(id, stepId: null) ?? id : id;
 
     /// <summary>Returns the audience of a run's lessons and the name by which they cite it, or null. A conversation's ID is secret.</summary>
     internal async Task<(Audience Audience, string Citation)?> FindSourceAsync(string id, ProjectScope scope)

@@ -92,7 +92,7 @@ internal sealed class RunRater(IRunStore store)
 
     private LoggedRun? FindUnratedConversation(string runId, ProjectScope scope)
     {
-        if (TaskRecorder.IsTaskId(runId))
+        if (RunKeys.IsTaskId(runId))
         {
             return null;
         }

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
@@ -18,7 +17,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// Records a delegated task as a run when it is first needed, and at most once (ADR-0166). Only the leader has this service. A failure of the store is thrown.
 /// This type is thread-safe.
 /// </summary>
-internal sealed partial class TaskRecorder(
+internal sealed class TaskRecorder(
     IRunStore store,
     ExampleRecorder recorder,
     RunInventory runs,
@@ -31,9 +30,6 @@ internal sealed partial class TaskRecorder(
     private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The task did not respond in time. Try again.");
 
     private readonly FairQueue _turnsByWork = new(used => used.Own == 0);
-
-    /// <summary>Returns whether an ID has the form of a task's.</summary>
-    public static bool IsTaskId(string id) => TaskIdFormat().IsMatch(id);
 
     /// <summary>Returns a task or a step as a run, without storing it. A task outside the scope is not found.</summary>
     /// <param name="taskId">The task ID.</param>
@@ -74,9 +70,6 @@ internal sealed partial class TaskRecorder(
         var (recorded, _) = await RunShortener.SendAsync(whole, run => recorder.RecordAsync(run, leader)).ConfigureAwait(false);
         return recorded;
     }
-
-    [GeneratedRegex(@"^task_[0-9a-f]{32}\z")]
-    private static partial Regex TaskIdFormat();
 
     // The worker's run has its system prompt and its tools' results. A configured model cannot read a member's, and must not depend on that member.
     private bool TeachesThroughWorker(TrajectoryCommands.Record command)

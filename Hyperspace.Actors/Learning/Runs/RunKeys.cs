@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
 using NSec.Cryptography;
@@ -8,7 +9,7 @@ using NSec.Cryptography;
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>Derives hashes and keys from the IDs of runs and end users. A run's ID is a secret of its application and its peer.</summary>
-internal static class RunKeys
+internal static partial class RunKeys
 {
     private static readonly AeadAlgorithm Aead = AeadAlgorithm.XChaCha20Poly1305;
 
@@ -52,4 +53,10 @@ internal static class RunKeys
     private static Key GetKey(string runId) => KeyDerivationAlgorithm.HkdfSha256.DeriveKey(Encoding.UTF8.GetBytes(runId), [], "hyperspace-feedback:1"u8, Aead);
 
     private static byte[] Hash(params string[] parts) => SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', ["hyperspace", .. parts])));
+
+    /// <summary>Returns whether an ID has the form of a task's.</summary>
+    public static bool IsTaskId(string id) => TaskIdFormat().IsMatch(id);
+
+    [GeneratedRegex(@"^task_[0-9a-f]{32}\z")]
+    private static partial Regex TaskIdFormat();
 }

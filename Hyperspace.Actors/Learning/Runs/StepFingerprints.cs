@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Learning.Recording;
-using Hyperspace.Actors.State;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 
@@ -16,10 +16,11 @@ internal static partial class StepFingerprints
     /// <summary>Returns the fingerprints of a run's steps, before the run is shortened and redacted.</summary>
     public static StepListing List(IEnumerable<TrajectoryStepView> steps)
     {
-        var listed = steps.TakeLast(SessionLimits.MaxSteps);
+        var listed = steps.TakeLast(TraceContent.MaxSteps);
         return new() { Steps = { listed.Select(step => Create(step.Name, Redact(step.Input), Redact(step.Output), (ulong)step.Duration.TotalMicroseconds)) } };
 
-        static string? Redact(string? text) => TraceText.Redact(text?[..Math.Min(text.Length, SessionLimits.MaxStepTextBytes)]);
+        static string? Redact(string? text) =>
+            text is null ? null : Redactor.Apply(text[..Math.Min(text.Length, TraceContent.MaxStepTextBytes)], Audience.Private);
     }
 
     /// <summary>Returns the fingerprints of a stored run's steps, and of its own input unless a step has the same.</summary>
@@ -44,7 +45,7 @@ internal static partial class StepFingerprints
         new()
         {
             Name = (ulong)RunKeys.HashToNumber(name[(name.LastIndexOf('/') + 1)..]),
-            IsTask = TaskRecorder.IsTaskId(name),
+            IsTask = RunKeys.IsTaskId(name),
             Input = Hash(input),
             Output = Hash(output),
             DurationUs = durationUs,
@@ -53,12 +54,12 @@ internal static partial class StepFingerprints
     // Programs differ in the spaces, escapes and member order of their JSON.
     private static ulong Hash(string? text)
     {
-        if (text is TraceStep.TaskReference || TraceText.GetByteCount(text) == 0)
+        if (text is TraceStep.TaskReference || TraceContent.IsAbsent(text))
         {
             return 0;
         }
 
-        var unescaped = Escape().Replace(text!, escape => $"{(char)Convert.ToInt32(escape.Value[2..], 16)}");
+        var unescaped = Escape().Replace(text, escape => $"{(char)Convert.ToInt32(escape.Value[2..], 16)}");
         var words = Word().Matches(unescaped).Take(MaxComparedWords).Select(word => word.Value).Order(StringComparer.Ordinal).ToArray();
         return words.Length == 0 ? 0 : (ulong)RunKeys.HashToNumber(words);
     }

@@ -52,7 +52,7 @@ public class TaskBudgetTests
 
         Assert.Equal(["task_1"], session.State.ClosedAccounts);
         Assert.Equal(Recovered, GetOutput(session.State.WithPayloadsOfNewest(1)));
-        Assert.Equal(TraceText.ExpiredPlaceholder, GetOutput(session.State.WithPayloadsOfNewest(0)));
+        Assert.Equal(TraceContent.Expired, GetOutput(session.State.WithPayloadsOfNewest(0)));
 
         string? GetOutput(SessionState state) => Assert.Single(state.Find(task.SessionId)!.Trace.Steps).Output;
     }

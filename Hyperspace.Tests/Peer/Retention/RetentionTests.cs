@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Actors.State;
 using Hyperspace.Client;
+using Hyperspace.Contracts.State;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -121,7 +122,7 @@ public class RetentionTests
         // The session that is in use has lost its old payload, but not its idempotency key.
         await RestartAsync();
         var trace = await GetTraceAsync(active);
-        Assert.Equal(TraceText.ExpiredPlaceholder, (string?)trace[0]!["output"]);
+        Assert.Equal(TraceContent.Expired, (string?)trace[0]!["output"]);
         Assert.StartsWith("served", (string?)trace[1]!["output"], StringComparison.Ordinal);
         await Record.ExceptionAsync(() => active.InvokeAsync(-1, "once"));
         Assert.Equal(83, tool.Served);

@@ -72,7 +72,7 @@ public class LongSessionTests
         var text = new string('x', 8_000);
         var trace = new SessionTrace().Add(Work() with { Output = $"{Recovered}\n{text}" });
         trace = Enumerable.Repeat(Work() with { Output = text }, 600).Aggregate(trace, (earlier, step) => earlier.Add(step));
-        Assert.Equal((Recovered, TraceText.OmittedPlaceholder, text), (trace[0].Output, trace[1].Output, trace[^1].Output));
+        Assert.Equal((Recovered, TraceContent.Omitted, text), (trace[0].Output, trace[1].Output, trace[^1].Output));
         Assert.InRange(trace.Steps.Sum(TraceText.GetTextBytes), SessionLimits.MaxTraceTextBytes - 9_000, SessionLimits.MaxTraceTextBytes);
     }
 
