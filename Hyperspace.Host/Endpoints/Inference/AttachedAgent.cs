@@ -56,8 +56,16 @@ internal sealed class AttachedAgent : IHyperspaceApi
             throw new HyperspaceException("The token has expired or was revoked.", ErrorCodes.OperationDenied);
         }
 
+        var caller = request is AgentStep step
+            ? _caller with
+            {
+                GatewaySettings = _settingsByModel.GetValueOrDefault(step.Model),
+                OnBehalfOf = RequestScope.ReadWorkCaller(step.OnBehalfOf),
+            }
+            : _caller;
+        RequestScope.Begin(caller);
+
         // A method that blocks on a database must not block the model's request.
-        RequestScope.Begin(request is AgentStep step ? _caller with { GatewaySettings = _settingsByModel.GetValueOrDefault(step.Model) } : _caller);
         return await Task.Run(() => _services.Api.CallAsync(request, cancellationToken), cancellationToken).WaitAsync(cancellationToken);
     }
 
