@@ -133,7 +133,7 @@ public sealed partial class DisclosureTests : RealTimeTest
 
         var planter = new MarkerPlanter(user);
         var taskType = planter.Plant("selfImproving.recordTrajectory taskType");
-        eavesdroppers.ForEach(eavesdropper => SubscribeToEverything(eavesdropper, taskType));
+        eavesdroppers.ForEach(SubscribeToEverything);
         await PlantAsync(planter, user, stranger, taskType, hasCircle, () => Task.WhenAll(eavesdroppers.Select(e => SyncEverythingAsync(e, targets, planter))));
         if (colleague is not null)
         {
@@ -313,10 +313,11 @@ public sealed partial class DisclosureTests : RealTimeTest
         await CallAsync(all[true]);
     }
 
-    private static void SubscribeToEverything(TestPeer eavesdropper, string taskType)
+    // A subscription to the user's own task type would disclose it to the other eavesdropper. The user's subscription would reach both anyway.
+    private static void SubscribeToEverything(TestPeer eavesdropper)
     {
         var known = typeof(Topics).GetFields(BindingFlags.Public | BindingFlags.Static).Select(field => (string)field.GetValue(null)!);
-        foreach (var topic in known.SelectMany(topic => topic.EndsWith('/') ? [topic + taskType, topic + "general"] : new[] { topic }))
+        foreach (var topic in known.SelectMany(topic => topic.EndsWith('/') ? [topic + Topics.UntypedTaskType, topic + "general"] : new[] { topic }))
         {
             eavesdropper.Get<IPubSub>().Subscribe(topic, _ => { });
         }

@@ -94,3 +94,20 @@ class ModelWorker(test_typed.OnePeer):
         self.assertEqual(Decimal(LONG), (await self.client.recursive.run({"extra": _json.loads(LONG)}, "echo")).output["extra"])
         with self.assertLogs("hap_sdk"):
             self.assertEqual("failed", (await self.client.recursive.run({"extra": 0}, "echo")).status)
+
+
+class NestedModels(unittest.TestCase):
+    def test_nested_model_matches_names_and_rejects_rounding(self) -> None:
+        class Line(BaseModel):
+            dry_run: bool = False
+            unit_price: Decimal = Decimal(0)
+            weight: float = 0
+
+        class Order(BaseModel):
+            order_lines: Optional[list[Line]] = None
+
+        line = parse(Order, f'{{"orderLines": [{{"dryRun": true, "UnitPrice": {LONG}, "new": 1}}]}}').order_lines[0]
+        self.assertEqual((True, Decimal(LONG)), (line.dry_run, line.unit_price))
+        for text in (f'{{"weight": {LONG}}}', '{"weight": 1234567890123456789}', '{"dryRun": true, "dry_run": false}'):
+            with self.subTest(text), self.assertRaises(Mismatch):
+                parse(Line, text)

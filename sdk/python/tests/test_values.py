@@ -3,7 +3,6 @@
 # Python 3.9 evaluates these hints, and has no '|'.
 # ruff: noqa: FA100
 
-import importlib.util
 import unittest
 from dataclasses import dataclass
 from decimal import Decimal
@@ -71,21 +70,3 @@ class Values(unittest.TestCase):
         self.assertIsNone(Function(work).bind_worker()(read({"task": "null", "parts": [{"content": None}]}, Task))())
         with self.assertRaises(Mismatch):
             read_as(Optional[int], "")
-
-    @unittest.skipUnless(importlib.util.find_spec("pydantic"), "pydantic is not installed.")
-    def test_models_follow_the_same_rules(self) -> None:
-        from pydantic import BaseModel
-
-        class Line(BaseModel):
-            dry_run: bool = False
-            unit_price: Decimal = Decimal(0)
-            weight: float = 0
-
-        class Order(BaseModel):
-            order_lines: Optional[list[Line]] = None
-
-        line = parse(Order, f'{{"orderLines": [{{"dryRun": true, "UnitPrice": {LONG}, "new": 1}}]}}').order_lines[0]
-        self.assertEqual((True, Decimal(LONG)), (line.dry_run, line.unit_price))
-        for text in (f'{{"weight": {LONG}}}', '{"weight": 1234567890123456789}', '{"dryRun": true, "dry_run": false}'):
-            with self.subTest(text), self.assertRaises(Mismatch):
-                parse(Line, text)
