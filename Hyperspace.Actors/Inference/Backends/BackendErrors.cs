@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Inference.Backends;

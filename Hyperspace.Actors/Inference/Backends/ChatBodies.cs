@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 

@@ -8,6 +8,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Inference.Backends;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Endpoints.Inference.Common;
 using Hyperspace.Host.Endpoints.Inference.Forwarding;

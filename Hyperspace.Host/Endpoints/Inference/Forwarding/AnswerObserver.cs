@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Inference.Backends;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Client.Agents;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Endpoints.Inference.Common;

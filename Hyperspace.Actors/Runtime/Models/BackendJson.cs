@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>Reads JSON whose shape is not guaranteed. A value that is absent or has another type reads as empty.</summary>
 internal static class BackendJson

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>Adds a model server's API key to each request, in the headers that OpenAI, Anthropic and Azure read.</summary>
 internal sealed class BackendKeyHandler(string? key, HttpMessageHandler inner) : DelegatingHandler(inner)

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>Reads the <c>usage</c> object of OpenAI's and Anthropic's APIs, and of the providers that imitate them.</summary>
 public static class ProviderUsage
