@@ -22,7 +22,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
-using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Runtime.Telemetry;
@@ -86,7 +86,8 @@ public static class LearningExtensions
     {
         var runs = resolver.GetRequiredService<TrajectoryServices>();
         var options = resolver.GetRequiredService<PeerOptions>().Learning;
-        var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
+        var model = options.ReflectionModel is { } chosen ? ModelClient.Create(chosen, resolver.GetService<IInference>, runs.Time) : null;
+        var startedAt = runs.Time.GetUtcNow();
         var selector = resolver.GetRequiredService<LessonSelector>();
         var lessons = resolver.GetRequiredService<LessonProjection>();
         var store = resolver.GetRequiredService<IRunStore>();
@@ -102,7 +103,8 @@ public static class LearningExtensions
                     store,
                     new(lessons, runs.Records, selector, writer, runs.Time),
                     options.MaxReflectionTokens,
-                    runs.Time
+                    runs.Time,
+                    startedAt
                 );
                 return new ReflectorActor(taskType, failures, feedback, new SalesProposer(registry), budget, outcomes, runs.Access, options, runs.Time, model);
             });

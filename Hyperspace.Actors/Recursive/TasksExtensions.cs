@@ -11,7 +11,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
@@ -43,7 +43,7 @@ public static class TasksExtensions
         {
             services.AddSingleton(s =>
             {
-                var client = ModelClients.CreateChatClient(model, s.GetRequiredService<IInference>);
+                var client = ModelClient.Create(model, s.GetRequiredService<IInference>, s.GetRequiredService<TimeProvider>());
                 return ActivatorUtilities.CreateInstance<ModelPlanner>(s, client, model is ModelEndpoint { IsBilled: true });
             });
         }

@@ -291,7 +291,13 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         using var reservation = await peer.Meter.ReserveAsync(input, limit, choices, CancellationToken.None).ConfigureAwait(false);
         var response = await InnerClient.GetResponseAsync(request, options).ConfigureAwait(false);
         int? reported = response.Usage?.InputTokenCount is > 0 and long count ? int.CreateSaturating(count) : null;
-        return new(reflection.Id!, response.Text, int.CreateSaturating(Count(request, options, response)), reported);
+        return new(
+            reflection.Id!,
+            response.Text,
+            int.CreateSaturating(Count(request, options, response)),
+            reported,
+            CutOff: response.FinishReason == ChatFinishReason.Length
+        );
     }
 
     private long Count(List<ChatMessage> request, ChatOptions? options, ChatResponse response)

@@ -197,7 +197,7 @@ public sealed record PlaybookStatus(
 /// <param name="Summary">Three lines: the counts, the last reflection's result with its reasons, and the next step.</param>
 /// <param name="Rated">The number of stored runs with a rating.</param>
 /// <param name="Unread">The number of corrected or failed runs that await a reflection.</param>
-/// <param name="Skipped">The number of corrections that expired unread, or that the model could not read.</param>
+/// <param name="Skipped">The number of corrections that expired unread.</param>
 /// <param name="Tokens">The tokens that reflection has spent on this UTC day.</param>
 public sealed record PlaybookProgress(string Summary, long Rated, long Unread, long Skipped, long Tokens);
 

@@ -21,6 +21,7 @@ public sealed record LearningBeginReflection(string TaskType = "general", [MaxLe
 /// <param name="Error">The provider's error, if the request failed. The peer only classifies it.</param>
 /// <param name="Status">The HTTP status of the failed request, if known.</param>
 /// <param name="Code">The error code of the failed request, such as context_length_exceeded, if known.</param>
+/// <param name="CutOff">Whether the output limit ended the answer. The next prompt then has a higher limit.</param>
 [Method("learning.endReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record LearningEndReflection(
     [MaxLength(128)] string Id,
@@ -29,7 +30,8 @@ public sealed record LearningEndReflection(
     [Range(0, int.MaxValue)] int? InputTokens = null,
     [MaxLength(1000)] string? Error = null,
     [Range(100, 999)] int? Status = null,
-    [MaxLength(1000)] string? Code = null
+    [MaxLength(1000)] string? Code = null,
+    bool CutOff = false
 ) : IRequest<ReflectionResult>;
 
 /// <summary>A request for an adapter's model.</summary>

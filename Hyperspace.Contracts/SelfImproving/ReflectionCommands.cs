@@ -64,8 +64,17 @@ public static class ReflectionCommands
         /// <summary>The input tokens that the provider reported, or null.</summary>
         public int? InputTokens { get; init; }
 
-        /// <summary>The provider's error, or null. It can hold a secret, so it is only classified.</summary>
+        /// <summary>Whether the output limit or the model's context ended the answer.</summary>
+        public bool IsCutOff { get; init; }
+
+        /// <summary>The provider's error, or null.</summary>
         public string? Error { get; init; }
+
+        /// <summary>Whether the peer has removed the key from the error. Any other error can hold a secret, so it is only classified.</summary>
+        public bool HasNoKey { get; init; }
+
+        /// <summary>The time for which the provider asks to wait, or null.</summary>
+        public TimeSpan? RetryAfter { get; init; }
 
         /// <summary>The HTTP status of the failed request, or null.</summary>
         public int? Status { get; init; }

@@ -395,7 +395,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddMcpEndpoint();
         services.AddSingleton<HookResponder>();
         services.AddSingleton<ModelApiEndpoint>().AddSingleton<ChatGateway>().AddSingleton<GatewayServices>();
-        services.AddHttpForwarder().AddSingleton<ProviderGateway>().AddSingleton<ProviderReflection>();
+        services.AddHttpForwarder().AddSingleton<ProviderGateway>();
         services.AddSingleton<AttachedAgents>().AddHostedService(s => s.GetRequiredService<AttachedAgents>());
         services.AddA2aEndpoint();
         services.AddAgentProtocol();

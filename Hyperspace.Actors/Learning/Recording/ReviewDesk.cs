@@ -165,6 +165,7 @@ public sealed class ReviewDesk
             (Reading.Done, { Lessons.Count: > 0 }) => "Its lesson was deleted.",
             (Reading.Done, { Reason.Length: > 0 }) => read.Reason,
             (Reading.Done, _) => "The model found no convention in it. Say when the correction applies, and why.",
+            _ when progress.Refused.FirstOrDefault(refused => refused.Number == run.Number) is { } refused => $"Not read yet. {refused.Reason}",
             _ when progress.Remedy.Length > 0 => $"Not read yet. {progress.Result}",
             (Reading.Correction, _) => "Not read yet. That usually takes a minute, while the agent is running and its playbook is not paused.",
             _ => "Not read yet. Without a correction, a lesson needs two failed runs.",

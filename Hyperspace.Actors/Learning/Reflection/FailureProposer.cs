@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -13,6 +14,9 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
 {
     private readonly Dictionary<long, Request> _audits = [];
     private ReflectorState? _state;
+
+    // The number of further prompts that have one run, because the model refused their batch.
+    private int _singleRuns;
 
     /// <summary>Reads a new run, and saves the facts that it confirms. Returns the failures to do so.</summary>
     public async Task<List<Refusal>> ObserveAsync(long number)
@@ -53,6 +57,8 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             return null;
         }
 
+        runs = _singleRuns > 0 ? [first] : runs;
+
         // If a run was erased meanwhile, the reflection is repeated without it.
         if (_audits.Remove(first.Stored.Number, out var audit) && audit.Runs.All(run => runs.Exists(recent => recent.Stored.Number == run.Number)))
         {
@@ -78,7 +84,15 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
     /// <inheritdoc/>
     public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, ModelReply reply)
     {
-        if (reply.Answer is not { } answer)
+        var isRefused = reply.Fault?.Error?.Kind is FaultKind.Content or FaultKind.Size;
+        if (isRefused && request.Runs.Count > 1)
+        {
+            _singleRuns = request.Runs.Count;
+            return new([], []);
+        }
+
+        // A run that is refused alone counts as unreadable, so that it does not block the others.
+        if ((isRefused ? "" : reply.Answer) is not { } answer)
         {
             return null;
         }
@@ -92,6 +106,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             return new([], []);
         }
 
+        _singleRuns = Math.Max(0, _singleRuns - 1);
         var commands =
             from lesson in validated.Lessons
             let source = runs.MaxBy(recent =>

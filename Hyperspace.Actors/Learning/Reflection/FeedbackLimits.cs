@@ -21,8 +21,8 @@ public static class FeedbackLimits
     /// <summary>The size below which a prompt is not halved, in tokens.</summary>
     public const int MinPromptTokens = 1_500;
 
-    /// <summary>The number of failed requests of that size after which the oldest run is skipped.</summary>
-    public const int MaxAttempts = 5;
+    /// <summary>The maximum number of a playbook's runs that are set aside, because the model fails on each alone.</summary>
+    public const int MaxRefusedRuns = 64;
 
     /// <summary>The maximum number of new lessons that are read from one answer.</summary>
     public const int MaxProposals = 64;
@@ -30,7 +30,7 @@ public static class FeedbackLimits
     /// <summary>The maximum number of characters in a lesson.</summary>
     public const int MaxLessonLength = 500;
 
-    /// <summary>The maximum number of output tokens of one request, including a model's reasoning.</summary>
+    /// <summary>The output limit of a request, including a model's reasoning. It is raised for a model whose answer is cut off.</summary>
     public const int MaxAnswerTokens = 8_000;
 
     /// <summary>The time for which a correction waits for others, unless the application flushes.</summary>

@@ -16,7 +16,15 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <param name="playbook">The lessons.</param>
 /// <param name="dailyTokens">The tokens that all reflectors share.</param>
 /// <param name="time">The clock.</param>
-internal sealed class FeedbackProposer(string taskType, IRunStore store, FeedbackPlaybook playbook, long dailyTokens, TimeProvider time) : ILessonProposer
+/// <param name="startedAt">The time at which this process started.</param>
+internal sealed class FeedbackProposer(
+    string taskType,
+    IRunStore store,
+    FeedbackPlaybook playbook,
+    long dailyTokens,
+    TimeProvider time,
+    DateTimeOffset startedAt
+) : ILessonProposer
 {
     // A playbook leaves this share of its own spending to the others, so it can use about 70 % of the day's tokens.
     private const double Courtesy = 0.25;
@@ -37,6 +45,14 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
 
     /// <summary>Notes that a playbook has feedback.</summary>
     public void Observe(PlaybookKey key) => _playbooks?.Add(key);
+
+    /// <summary>Returns the time until the configured model's next attempt after a fault, or null if none is planned.</summary>
+    public TimeSpan? GetRetryDelay() =>
+        (_playbooks ?? [])
+            .Select(store.GetReflection)
+            .SelectMany(progress => progress.Refused.Select(run => run.RetryMs).Append(progress.RetryMs))
+            .Where(retryMs => retryMs > NowMs)
+            .Min(retryMs => (TimeSpan?)TimeSpan.FromMilliseconds(Math.Max(0, retryMs - NowMs)));
 
     /// <summary>Takes back all that rests on a run's earlier feedback.</summary>
     public async Task<Reply<RunRated>> WithdrawAsync(RunRated change)
@@ -67,11 +83,6 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         foreach (var key in keys.Where(key => !busy.Contains(key)))
         {
             var progress = store.GetReflection(key);
-            if (NowMs < progress.RetryMs)
-            {
-                continue;
-            }
-
             var request = await PlanAsync(key, model, progress).ConfigureAwait(false);
             if (request is not null)
             {
@@ -95,16 +106,20 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         var key = result.Batch.First.Playbook;
         var before = store.GetReflection(key);
         var progress = new ReflectionProgress(before) { TimeMs = NowMs, Tokens = before.Tokens + reply.Tokens };
+        var retries = GetRetries(progress);
         var fault = reply.Fault ?? (open.Read(reply.Answer!) ? null : ModelFault.Unreadable);
         var ended = new ReflectionEnded([], fault is null ? [] : [fault.Result]);
         if (fault is not null)
         {
-            await BackOffAsync(open, fault, progress).ConfigureAwait(false);
+            if (!retries.Fail(fault, open, open.DueRuns))
+            {
+                _auditing.Remove(key);
+            }
         }
         else if (result.Unaudited.Count > 0)
         {
             _auditing[key] = open;
-            progress.Faults = 0;
+            (progress.Faults, progress.RetryMs) = (0, 0);
         }
         else
         {
@@ -112,11 +127,10 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
             ended = await playbook.SaveAsync(result).ConfigureAwait(false);
             AddResults(progress, result.Trace(ended.Lessons));
             await store.MarkReadAsync(open.Runs).ConfigureAwait(false);
+            retries.Succeed(open.Runs);
             progress = new(progress)
             {
                 Result = Describe(open, ended),
-                Remedy = "",
-                Faults = 0,
                 Fruitless = ended.Lessons.Count > 0 ? 0 : progress.Fruitless + 1,
                 ComparedMs = ended.Lessons.Count > 0 && result.Batch.First.Reading != Reading.Done ? open.PlannedMs : NowMs + 1,
             };
@@ -148,48 +162,28 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         return string.Join(' ', (ended.Lessons.Count > 0 ? reasons : reasons.DefaultIfEmpty("The model found no new convention.")).Prepend(counts));
     }
 
-    private async Task BackOffAsync(Request request, ModelFault fault, ReflectionProgress progress)
-    {
-        progress.Result = fault.Result;
-        progress.Remedy = fault.Remedy;
-        var size = Math.Min(TokenCounter.Count(request.Prompt), GetMaxTokens(progress));
-
-        // Some servers count the limit of output tokens against the context.
-        var limitsAnswer = fault == ModelFault.Refusal && request.MaxTokens >= 2 * FeedbackLimits.MinPromptTokens;
-        if (limitsAnswer || (fault.MayBeTooLarge && size > FeedbackLimits.MinPromptTokens))
-        {
-            progress.MaxAnswerTokens = limitsAnswer ? request.MaxTokens / 2 : progress.MaxAnswerTokens;
-            progress.MaxPromptTokens = Math.Max(FeedbackLimits.MinPromptTokens, size / 2);
-            return;
-        }
-
-        // The first repetition of a bad answer is immediate. Further attempts wait ever longer, so that they cannot spend the day.
-        progress.Faults += fault == ModelFault.Unaffordable ? 0 : 1;
-        var hasWaited = fault.MayBeTooLarge || fault == ModelFault.Abandoned;
-        var delay =
-            ReflectionLimits.AnswerTimeout * Math.Min(Math.Pow(2, Math.Max(0, progress.Faults - 1)), FeedbackLimits.MaxDelay / ReflectionLimits.AnswerTimeout);
-        progress.RetryMs = hasWaited && progress.Faults == 1 ? 0 : NowMs + (long)delay.TotalMilliseconds;
-        if (fault.MayBeTooLarge && progress.Faults % FeedbackLimits.MaxAttempts == 0)
-        {
-            // One run that the model cannot read must not block the others.
-            _auditing.Remove(request.Result.Batch.First.Playbook);
-            AddResults(progress, [new() { Number = request.Result.Batch.First.Number, Reason = fault.Result }]);
-            await store.MarkReadAsync([request.Result.Batch.First], isSkipped: true).ConfigureAwait(false);
-        }
-    }
-
-    private static int GetMaxTokens(ReflectionProgress progress) => progress.MaxPromptTokens > 0 ? progress.MaxPromptTokens : FeedbackLimits.MaxPromptTokens;
+    private FeedbackRetries GetRetries(ReflectionProgress progress) => new(progress, NowMs, startedAt.ToUnixTimeMilliseconds());
 
     private async Task<Request?> PlanAsync(PlaybookKey key, ReflectingModel model, ReflectionProgress progress)
     {
+        var retries = GetRetries(progress);
+        var rated = Enum.GetValues<Reading>().Where(reading => reading is not (Reading.Done or Reading.Paired or Reading.Forwarded)).SelectMany(List).ToList();
+
+        // A rating from a member whose clock is fast must not end every wait.
+        var ratedMs = rated.Select(run => run.RatedMs).Where(time => time <= NowMs).DefaultIfEmpty().Max();
+        if (retries.IsWaiting(ratedMs))
+        {
+            return null;
+        }
+
         if (_auditing.TryGetValue(key, out var reflection) && reflection.Runs.All(model.MayRead))
         {
-            var (prompt, count) = FeedbackPrompts.AuditLessons(reflection.Result.Unaudited, reflection.Result.Batch.Origins, GetMaxTokens(progress));
+            var (prompt, count) = FeedbackPrompts.AuditLessons(reflection.Result.Unaudited, reflection.Result.Batch.Origins, retries.MaxPromptTokens);
             return reflection with { Prompt = prompt, AuditedCount = count };
         }
 
         var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow());
-        var unread = Enum.GetValues<Reading>().Where(reading => reading is not (Reading.Done or Reading.Paired or Reading.Forwarded)).SelectMany(List).ToList();
+        var unread = rated.FindAll(run => !retries.IsSetAside(run));
         var batches = unread
             .GroupBy(GetKind)
             .Select(planner.SelectDue)
@@ -198,24 +192,30 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
             .ToList();
         if (batches.Count == 0 && planner.HasSpareTokens && playbook.MayHaveDuplicates(key, progress.ComparedMs))
         {
-            batches =
-            [
-                .. List(Reading.Done).Where(run => run is { IsReviewed: true, HasOutsideText: false }).Take(1).Select(run => new List<LoggedRun> { run }),
-            ];
+            var read = List(Reading.Done).Where(run => run is { IsReviewed: true, HasOutsideText: false } && !retries.IsSetAside(run));
+            batches = [.. read.Take(1).Select(run => new List<LoggedRun> { run })];
         }
 
-        if (batches.Count == 0)
-        {
-            return null;
-        }
-
-        if (!await playbook.IsOpenAsync(key).ConfigureAwait(false))
+        var refused = retries.FindDue(rated, ratedMs);
+        if ((batches.Count == 0 && refused is null) || !await playbook.IsOpenAsync(key).ConfigureAwait(false))
         {
             return null;
         }
 
         // After a fault, another caller's runs get their turn.
-        var due = batches[progress.Faults % batches.Count].Take(FeedbackLimits.MaxBatchRuns).ToList();
+        var due = batches.Count == 0 ? [] : batches[progress.Faults % batches.Count];
+        var (maxRuns, others) = progress.MaxRuns > 0 ? (progress.MaxRuns, null) : (FeedbackLimits.MaxBatchRuns, unread);
+        return await ComposeAsync([.. due.Take(maxRuns)], others, model, retries).ConfigureAwait(false)
+            ?? await ComposeAsync(refused is null ? [] : [refused], unread: null, model, retries).ConfigureAwait(false);
+
+        IEnumerable<LoggedRun> List(Reading reading) => ListRated(key, model, reading);
+
+        Kind GetKind(LoggedRun run) => Kind.Of(run, model);
+    }
+
+    /// <summary>Returns the request for due runs. Without the other unread runs, it shows none for comparison.</summary>
+    private async Task<Request?> ComposeAsync(List<LoggedRun> due, List<LoggedRun>? unread, ReflectingModel model, FeedbackRetries retries)
+    {
         var loaded = Load(due);
         if (loaded.Count == 0)
         {
@@ -229,32 +229,43 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
             return null;
         }
 
-        var rated = unread.Where(run => run.Reading == Reading.Acceptance).Concat(List(Reading.Done)).Where(run => GetKind(run) == GetKind(due[0])).ToList();
+        var others = unread is null ? [] : LoadOthers(due, unread, model);
+        var batch = new FeedbackBatch(loaded, [.. others.OrderByDescending(run => run.Logged.Number)], lessons, retries.MaxPromptTokens);
+        return new Request(new(batch), NowMs, batch.Runs.Count(loaded.Contains));
+    }
+
+    private List<RatedRun> LoadOthers(List<LoggedRun> due, List<LoggedRun> unread, ReflectingModel model)
+    {
+        var kind = Kind.Of(due[0], model);
+        var read = ListRated(due[0].Playbook, model, Reading.Done);
+        var rated = unread.Where(run => run.Reading == Reading.Acceptance).Concat(read).Where(run => Kind.Of(run, model) == kind).ToList();
         var others = Load(rated.ExceptBy(due.Select(run => run.Number), run => run.Number));
 
         // Where only mistakes are rated, a good lesson would collect only the runs against it.
-        if (due[0].IsReviewed && rated.Count(run => !run.IsFaulted) < MinAcceptedShare * (rated.Count + due.Count))
+        if (kind.IsReviewed && rated.Count(run => !run.IsFaulted) < MinAcceptedShare * (rated.Count + due.Count))
         {
             var preceding = store.ListPreceding(due.MaxBy(run => run.Number)!, FeedbackLimits.MaxRuns).Where(model.MayRead);
-            var unrated = preceding.Where(run => run is { Feedback: [], IsHeldOut: false } && GetKind(run) with { IsReviewed = true } == GetKind(due[0]));
+            var unrated = preceding.Where(run => run is { Feedback: [], IsHeldOut: false } && Kind.Of(run, model) with { IsReviewed = true } == kind);
             others.AddRange(Load(unrated).Where(run => run.Content.Lessons.Count > 0));
         }
 
-        var batch = new FeedbackBatch(loaded, [.. others.OrderByDescending(run => run.Logged.Number)], lessons, GetMaxTokens(progress));
-        return new Request(new(batch), NowMs);
-
-        IEnumerable<LoggedRun> List(Reading reading) => store.ListRated(key, model.Name, reading, FeedbackLimits.MaxRuns).Where(model.MayRead);
-
-        // End users' feedback and outside text hold every lesson of their prompt, and the configured model may charge the runs' token.
-        (bool IsReviewed, bool IsOutside, string? Payer) GetKind(LoggedRun run) =>
-            (run.IsReviewed, run.HasOutsideText, model.Name is null ? run.TokenId : null);
+        return others;
     }
+
+    private IEnumerable<LoggedRun> ListRated(PlaybookKey key, ReflectingModel model, Reading reading) =>
+        store.ListRated(key, model.Name, reading, FeedbackLimits.MaxRuns).Where(model.MayRead);
 
     private List<RatedRun> Load(IEnumerable<LoggedRun> runs) =>
         [.. runs.Select(run => store.FindContent(run.Number) is { } content ? new RatedRun(run, content) : null).OfType<RatedRun>()];
 
+    /// <summary>End users' feedback and outside text hold every lesson of their prompt, and the configured model may charge the runs' token.</summary>
+    private readonly record struct Kind(bool IsReviewed, bool IsOutside, string? Payer)
+    {
+        public static Kind Of(LoggedRun run, ReflectingModel model) => new(run.IsReviewed, run.HasOutsideText, model.Name is null ? run.TokenId : null);
+    }
+
     /// <summary>A reflection, or the audit of a number of its lessons.</summary>
-    private sealed record Request(FeedbackValidator Result, long PlannedMs, int AuditedCount = 0)
+    private sealed record Request(FeedbackValidator Result, long PlannedMs, int DueRuns, int AuditedCount = 0)
         : ModelRequest(
             Result.Batch.First.Playbook,
             Result.Batch.First.Playbook.Audience,

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Runtime.Models.Chat;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -12,7 +13,7 @@ internal static partial class ModelAnswer
         where T : class
     {
         // Reasoning can quote the format or a draft, so an answer that ends within it has no result.
-        answer = answer.Split("</think>")[^1].Split("<think>")[0];
+        answer = AnswerText.RemoveThinking(answer);
         if (LessonList().Match(answer) is not { Success: true } start)
         {
             return EmptyAnswer().IsMatch(answer) ? [] : null;

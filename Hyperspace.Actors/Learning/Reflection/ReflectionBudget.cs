@@ -33,13 +33,15 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
     public ReflectionBudget For(string? tenant) =>
         tenant is null ? this : new(records, maxTokens) { Gate = Gate, Slot = $"{Slot}/{RunKeys.HashToNumber(tenant):x}" };
 
+    /// <summary>Returns the tokens of a day that are left, apart from a share of the limit.</summary>
+    public long GetRemaining(double remainingShare, DateTimeOffset at) => maxTokens - GetUsage(at).Tokens - (long)(maxTokens * remainingShare);
+
     /// <summary>Adds tokens to a day if a share of the limit remains afterwards. Otherwise the refusal has the code <c>RATE_LIMITED</c>.</summary>
     public Task<Refusal?> ReserveAsync(long tokens, double remainingShare, DateTimeOffset at)
     {
         lock (Gate)
         {
-            var fits = tokens <= maxTokens - GetUsage(at).Tokens - (long)(maxTokens * remainingShare);
-            if (!fits)
+            if (tokens > GetRemaining(remainingShare, at))
             {
                 return Task.FromResult<Refusal?>(new(ErrorCodes.RateLimited, SpentNotice));
             }

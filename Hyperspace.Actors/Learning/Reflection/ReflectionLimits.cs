@@ -24,8 +24,11 @@ public static class ReflectionLimits
     /// <summary>The maximum number of facts about one tool, so that they leave space for other lessons.</summary>
     public const int MaxFactsPerTool = 8;
 
-    /// <summary>The maximum number of output tokens of one reflection, including a model's reasoning.</summary>
+    /// <summary>The output limit of a reflection, including a model's reasoning. It is raised for a model whose answer is cut off.</summary>
     public const int MaxAnswerTokens = 4_000;
+
+    /// <summary>The time for which one of the peer's own requests waits for a busy model. Later attempts follow.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     /// <summary>The time after which the runs of an unanswered or failed reflection are offered again.</summary>
     public static readonly TimeSpan AnswerTimeout = TimeSpan.FromMinutes(5);

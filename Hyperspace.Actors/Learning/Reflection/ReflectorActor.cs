@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -38,7 +39,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     // Runs that end close together share one request to the configured model.
     private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(3);
 
-    // Longer than any request stays open. With a configured model, the timer for overdue work keeps the actor running.
+    // With a configured model, the timer for overdue work keeps the actor running.
     private static readonly TimeSpan IdleTimeout = 2 * ReflectionLimits.AnswerTimeout;
 
     private static readonly ReflectionBegun Nothing = new(null, null, 0, null);
@@ -49,11 +50,12 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly SalesProposer _sales;
     private readonly HashSet<string> _repairedTools = [];
     private readonly ReflectionBudget _budget;
+    private readonly AnswerLimits _limits = new();
     private readonly LessonOutcomes _outcomes;
     private readonly LearningAccess _access;
     private readonly LearningOptions _options;
     private readonly TimeProvider _time;
-    private readonly IChatClient? _model;
+    private readonly ModelClient? _model;
     private readonly List<OpenRequest> _open = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private Audience? _unreadable;
@@ -69,7 +71,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         LearningAccess access,
         LearningOptions options,
         TimeProvider time,
-        IChatClient? model
+        ModelClient? model
     )
     {
         _taskType = taskType;
@@ -100,8 +102,11 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
         Receive<ReceiveTimeout>(_ =>
         {
-            Context.Parent.Tell(new Passivate(StopEntity.Instance));
-            RunTask(() => CancelAsync(_ => true, ModelFault.Abandoned));
+            if (_open.TrueForAll(open => open.IsOverdue(_time.GetUtcNow())))
+            {
+                Context.Parent.Tell(new Passivate(StopEntity.Instance));
+                RunTask(() => CancelAsync(_ => true, ModelFault.Abandoned));
+            }
         });
         Receive<StopEntity>(_ => Context.Stop(Self));
     }
@@ -203,13 +208,17 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task<Reply<ReflectionBegun>> BeginAsync(ReflectingModel model, ProjectScope? lentTo)
     {
         var now = _time.GetUtcNow();
-        await CancelAsync(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout, ModelFault.Abandoned).ConfigureAwait(false);
+        await CancelAsync(open => open.IsOverdue(now), ModelFault.Abandoned).ConfigureAwait(false);
         var busy = _open.Select(open => open.Request.Subject).ToHashSet();
         foreach (var proposer in (ILessonProposer[])[_failures, _feedback, _sales])
         {
             if (await proposer.PlanAsync(model, busy).ConfigureAwait(false) is { } request)
             {
-                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, TokenCounter.Count(request.Prompt), now);
+                var promptTokens = TokenCounter.Count(request.Prompt);
+                var remaining = _budget.For(lentTo?.Tenant).GetRemaining(request.ReservedShare, now) - promptTokens;
+                var name = $"{lentTo?.Tenant}/{model.Name}";
+                request = request with { MaxTokens = _limits.Choose(name, request.MaxTokens, remaining) };
+                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, promptTokens, now) { Model = name };
                 return await OpenAsync(open).ConfigureAwait(false);
             }
         }
@@ -273,10 +282,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             return new Refusal(ErrorCodes.NotFound, "The reflection has ended or expired. Call learning.beginReflection for a new prompt.");
         }
 
-        var tokens = end.Tokens is > 0 and var reported ? reported : open.PromptTokens + TokenCounter.Count(end.Answer ?? "");
-
-        // The daily tokens also limit what a tenant can write into the circle, so its word alone does not lower them.
-        tokens = open.LentTo?.Tenant is null ? tokens : Math.Max(tokens, open.PromptTokens);
+        var fault = _limits.Observe(open.Model, open.Request.MaxTokens, ModelFault.Find(end, open.Request.Prompt, open.PromptTokens, open.Request.MaxTokens));
+        var tokens = CountTokens(open, end, fault);
         if (await _budget.For(open.LentTo?.Tenant).AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
         {
             return refusal;
@@ -287,12 +294,25 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         // A failed request stays listed, which delays its repetition.
         _open[_open.IndexOf(open)] = open with { HasFailed = true };
 
-        var ended = await open
-            .Proposer.CompleteAsync(open.Request, new(end.Answer, tokens, ModelFault.Find(end, open.PromptTokens, open.Request.MaxTokens)))
-            .ConfigureAwait(false);
-        _open.RemoveAll(done => done.Id == open.Id && ended is not null);
-        _unreadable = end.Answer is not null && ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
+        var isRepeated = fault?.Recovery == Recovery.HigherLimit;
+        var ended = await open.Proposer.CompleteAsync(open.Request, new(isRepeated ? null : end.Answer, tokens, fault)).ConfigureAwait(false);
+        _open.RemoveAll(done => done.Id == open.Id && (isRepeated || ended is not null));
+        _unreadable = end.Answer is not null && !isRepeated && ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
         return ended ?? new ReflectionEnded([], []);
+    }
+
+    private static int CountTokens(OpenRequest open, ReflectionCommands.End end, ModelFault? fault)
+    {
+        // A provider bills no request that it refuses or never receives, so an outage does not spend the day.
+        if (end.Tokens is not > 0 && fault?.Error is { Code: not ProviderFault.TimeoutCode })
+        {
+            return 0;
+        }
+
+        var tokens = end.Tokens is > 0 and var reported ? reported : open.PromptTokens + TokenCounter.Count(end.Answer ?? "");
+
+        // The daily tokens also limit what a tenant can write into the circle, so its word alone does not lower them.
+        return open.LentTo?.Tenant is null ? tokens : Math.Max(tokens, open.PromptTokens);
     }
 
     private void ScheduleModel(TimeSpan delay)
@@ -314,36 +334,61 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
         else if (begun.Value is { Id: { } id })
         {
-            var request = _open.Find(open => open.Id == id)!.Request;
-            var unanswered = new ReflectionCommands.End(id, null, null) { Scope = ProjectScope.Unrestricted };
-            _ = CompleteAsync(request).PipeTo(self, success: ToAnswer, failure: ToFailure);
-
-            ModelAnswered ToAnswer(ChatResponse response) =>
-                new(
-                    unanswered with
-                    {
-                        Answer = response.Text,
-                        Tokens = int.CreateSaturating(response.Usage?.TotalTokenCount ?? 0),
-                        InputTokens = int.CreateSaturating(response.Usage?.InputTokenCount ?? 0),
-                    }
-                );
+            var failure = new ProviderFault(FaultKind.Outage, 0, "An unexpected error ended the request. See the peer's log.");
+            _ = CompleteAsync(_open.Find(open => open.Id == id)!).PipeTo(self, failure: ToFailure);
 
             ModelAnswered ToFailure(Exception error)
             {
-                _log.Warning("The reflection model failed: {0}. Check the setting 'reflection-model'.", ModelHttp.DescribeFailure(error));
-
-                // A token at its limit would fail on every retry, and hold up the other callers' runs.
-                return new(unanswered with { Answer = request.TokenId is null ? null : "", Error = $"{ModelHttp.DescribeFailure(error)} {error.Message}" });
+                _log.Warning("The reflection's request failed: {0}.", ModelHttp.DescribeFailure(error));
+                return new(ToEnd(id, Completion.Failed(failure)));
             }
+        }
+        else if (_feedback.GetRetryDelay() is { } delay)
+        {
+            Timers.StartSingleTimer(nameof(FeedbackRetries), new ReflectionDue(_taskType), delay);
         }
     }
 
-    private async Task<ChatResponse> CompleteAsync(ModelRequest request)
+    private async Task<ModelAnswered> CompleteAsync(OpenRequest open)
     {
-        using var timeout = new CancellationTokenSource(ReflectionLimits.AnswerTimeout, _time);
-        var options = new AudienceChatOptions(request.Audience) { MaxOutputTokens = request.MaxTokens, TokenId = request.TokenId };
-        return await _model!.GetResponseAsync(request.Prompt, options, timeout.Token).ConfigureAwait(false);
+        var request = open.Request;
+        var options = new ModelRequestOptions
+        {
+            Timeout = open.Timeout,
+            MaxWait = ReflectionLimits.MaxWait,
+            MaxOutputTokens = request.MaxTokens,
+            Routing = new()
+            {
+                Audience = request.Audience,
+                TokenId = request.TokenId,
+                Scope = ProjectScope.Unrestricted,
+            },
+        };
+        var answer = await _model!.CompleteAsync([new(ChatRole.User, request.Prompt)], options, CancellationToken.None).ConfigureAwait(false);
+        if (answer.Fault is not { } fault)
+        {
+            return new(ToEnd(open.Id, answer));
+        }
+
+        // The provider's reason can quote the prompt, so only the playbook's status has it.
+        _log.Warning("A reflection failed with status {0}. {1} {2}", fault.Status, fault.Summary, fault.Remedy);
+
+        // A token at its limit would fail on every retry, and hold up the other callers' failed calls.
+        return new(ToEnd(open.Id, answer) with { Answer = request.TokenId is not null && fault.Status == 402 ? "" : null });
     }
+
+    private static ReflectionCommands.End ToEnd(string id, Completion answer) =>
+        new(id, answer.Fault is null ? answer.Text : null, int.CreateSaturating(answer.Tokens))
+        {
+            Scope = ProjectScope.Unrestricted,
+            InputTokens = int.CreateSaturating(answer.Usage.Input),
+            IsCutOff = answer.IsCutOff,
+            Error = answer.Fault?.Reason,
+            HasNoKey = true,
+            Status = answer.Fault?.Status,
+            Code = answer.Fault?.StandardCode,
+            RetryAfter = answer.Fault?.RetryAfter,
+        };
 
     private async Task OnAnswerAsync(ReflectionCommands.End end)
     {
@@ -364,7 +409,16 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         public bool HasFailed { get; init; }
 
+        public required string Model { get; init; }
+
         public int ReservedTokens => PromptTokens + Request.MaxTokens;
+
+        /// <summary>The time for the answer, which grows with a raised output limit.</summary>
+        public TimeSpan Timeout => ReflectionLimits.AnswerTimeout * Math.Max(1, (double)Request.MaxTokens / FeedbackLimits.MaxAnswerTokens);
+
+        // The configured model's client always ends its request.
+        public bool IsOverdue(DateTimeOffset now) =>
+            HasFailed ? now - BegunAt >= ReflectionLimits.AnswerTimeout : LentTo is not null && now - BegunAt >= Timeout;
     }
 
     private sealed record SalesDue;

@@ -99,8 +99,8 @@ internal interface IRunStore
     /// <summary>Returns each task type and audience that has runs.</summary>
     List<PlaybookKey> ListTaskTypes(bool includesConversations);
 
-    /// <summary>Records that a model has read runs, or has failed to. A run whose feedback has changed since stays unread.</summary>
-    Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false);
+    /// <summary>Records that a model has read runs. A run whose feedback has changed since stays unread.</summary>
+    Task MarkReadAsync(IReadOnlyList<LoggedRun> runs);
 
     /// <summary>Returns the state of a playbook's reflection. Its daily values are today's.</summary>
     ReflectionProgress GetReflection(PlaybookKey playbook);

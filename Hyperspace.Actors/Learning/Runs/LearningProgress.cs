@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <summary>This peer's progress with the feedback on one playbook.</summary>
 /// <param name="Rated">The number of stored runs with a rating.</param>
 /// <param name="Unread">The number of corrected or failed runs that await a reflection.</param>
-/// <param name="Skipped">The number of corrections that expired unread, or that the model could not read.</param>
+/// <param name="Skipped">The number of corrections that expired unread.</param>
 /// <param name="Tokens">The tokens that reflection has spent on this UTC day.</param>
 /// <param name="Result">The last reflection's result with its reasons, or an empty string.</param>
 /// <param name="Remedy">The action that a person should take, or an empty string.</param>

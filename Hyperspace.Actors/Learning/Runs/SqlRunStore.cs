@@ -190,11 +190,10 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             }
         });
 
-    public Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false) =>
+    public Task MarkReadAsync(IReadOnlyList<LoggedRun> runs) =>
         database.WriteAsync(file =>
         {
             file.Lock(runs.Select(run => run.Locator));
-            CountSkipped(file, isSkipped ? runs : []);
             foreach (var run in runs)
             {
                 file.Execute("UPDATE runs SET is_reflected = $2 WHERE number = $0 AND rated_ms = $1", run.Number, run.RatedMs, (int)Reading.Done);
@@ -241,9 +240,14 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             """;
         var last = GetReflection(playbook);
         object[] values = [playbook.TaskType, playbook.Audience.Value, (int)Reading.Done, (int)Reading.Acceptance, (int)Reading.Forwarded, (int)Reading.Paired];
+        var refused = last.Remedy.Length > 0 ? null : last.Refused.Where(IsUnread).MinBy(run => run.RetryMs);
+        var remedy = refused is null ? last.Remedy : $"A run is set aside. {refused.Reason}";
         return database.Read(file => file.Query(Query, ToProgress, values))[0];
 
-        LearningProgress ToProgress(DbDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, last.Remedy);
+        LearningProgress ToProgress(DbDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, remedy);
+
+        bool IsUnread(RefusedRun run) =>
+            database.Read(file => file.Scalar("SELECT 1 FROM runs WHERE number = $0 AND rated_ms = $1", run.Number, run.RatedMs)) is not null;
     }
 
     public HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs)

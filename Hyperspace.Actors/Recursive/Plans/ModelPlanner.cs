@@ -3,6 +3,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -17,14 +18,16 @@ namespace Hyperspace.Actors.Recursive.Plans;
 /// Uses the configured language model to split a task into steps for the tools and workers that Matrix finds. If the model misses something, Matrix searches
 /// for that too. If the plan is invalid, the model is shown the error. Planning does not start the task.
 /// </summary>
-internal sealed class ModelPlanner(IChatClient model, TaskServices services, CachedTools tools, bool isBilled) : IDisposable
+internal sealed class ModelPlanner(ModelClient model, TaskServices services, CachedTools tools, bool isBilled) : IDisposable
 {
     private const int MaxAttempts = 3;
     private const int MaxOutputTokens = 4_096;
     private const int MaxMissing = 4;
     private const int MaxMissingLength = 200;
     private const int HitsPerMissing = 4;
-    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(90);
+
+    // All attempts together end before the API's five minutes.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(280);
 
     private const string Instructions = """
         You plan a task for the listed tools and workers. Respond with JSON only: {"steps":[…]}, with 1 to 16 steps.
@@ -74,21 +77,21 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services, Cac
 
     private async Task<Reply<TaskPlanned>> ConverseAsync(TaskCommands.Plan request, List<ChatMessage> messages, PlannerCatalog catalog, List<string> ids)
     {
+        var started = services.Time.GetTimestamp();
+        var needsJsonMode = false;
         for (var attempt = 1; ; attempt++)
         {
-            string response;
-            try
+            var answer = await RequestPlanAsync(request, messages, needsJsonMode, Timeout - services.Time.GetElapsedTime(started)).ConfigureAwait(false);
+            var json = AnswerText.FindObject(answer.Text);
+            if (answer.Fault is not null || (answer.IsCutOff && json is null))
             {
-                response = await RequestPlanAsync(messages, request.Audience, request.Scope.TokenId).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                return new Refusal(
-                    ErrorCodes.ToolFailed,
-                    $"The request to the planner model failed. Provide a plan, or omit the plan to run the task as a single step. Reason: {e.Message}"
-                );
+                var cause = answer.Fault?.Describe() ?? "The model's answer was cut off, even with a higher limit. Enlarge its context, or use another model.";
+                return new Refusal(ErrorCodes.ToolFailed, $"No plan was written. {cause} You can also provide a plan, or run the task as a single step.");
             }
 
+            // Some providers refuse JSON mode, and it stops other models from thinking, so only a model that needs it gets it.
+            needsJsonMode |= json is null;
+            var response = json ?? answer.Text;
             messages.Add(new(ChatRole.Assistant, response));
             if (ReadMissing(response) is [_, ..] missing)
             {
@@ -130,7 +133,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services, Cac
         && (services.Directory.IsInAudience(tool.PeerId, request.Audience) || (request.IncludesTrustedPeers && tool.Relation == PeerRelation.Trusted));
 
     // Any seller in the audience may read a mesh model's prompt, so it must not describe anything of another audience.
-    private bool MayShow(Audience audience, TaskCommands.Plan request) => model is not MeshModelClient || audience.IsPublic || audience == request.Audience;
+    private bool MayShow(Audience audience, TaskCommands.Plan request) => !model.IsMesh || audience.IsPublic || audience == request.Audience;
 
     private static string Enclose(string tag, string text) =>
         $"<{tag}>\n{text.Replace($"</{tag}", $"<\\/{tag}", StringComparison.OrdinalIgnoreCase).TrimEnd()}\n</{tag}>";
@@ -142,16 +145,30 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services, Cac
         return [.. needs.OfType<JsonValue>().Take(MaxMissing).Select(need => UntrustedText.ToLine(need.ToString(), MaxMissingLength).TrimEnd('.'))];
     }
 
-    private async Task<string> RequestPlanAsync(List<ChatMessage> messages, Audience audience, string? tokenId)
+    private async Task<Completion> RequestPlanAsync(TaskCommands.Plan request, List<ChatMessage> messages, bool needsJsonMode, TimeSpan remaining)
     {
-        using var timeout = new CancellationTokenSource(AttemptTimeout, services.Time);
-        var options = new AudienceChatOptions(audience)
+        using var deadline = new CancellationTokenSource(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero, services.Time);
+        var options = new ModelRequestOptions
         {
-            TokenId = tokenId,
-            Temperature = 0,
+            Timeout = Timeout,
+            MaxWait = remaining,
             MaxOutputTokens = MaxOutputTokens,
-            ResponseFormat = ChatResponseFormat.Json,
+            RaisesLimit = true,
+            ResponseFormat = needsJsonMode ? ChatResponseFormat.Json : null,
+            Routing = new()
+            {
+                Audience = request.Audience,
+                TokenId = request.Scope.TokenId,
+                Scope = ProjectScope.Unrestricted,
+            },
         };
-        return (await model.GetResponseAsync(messages, options, timeout.Token).ConfigureAwait(false)).Text;
+        try
+        {
+            return await model.CompleteAsync(messages, options, deadline.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            return Completion.Failed(ProviderFault.TimedOut(Timeout));
+        }
     }
 }

@@ -58,6 +58,9 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
 /// <param name="ApiKey">The API key to send as a bearer token, or null to send none. The key is never logged.</param>
 public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string? ApiKey) : IChatModel, IEmbeddingModel
 {
+    /// <summary>The environment variable that the user named for the key, or null.</summary>
+    public string? KeyVariable { get; init; }
+
     /// <summary>Whether a provider may bill the requests. The peer does not know that price, so a scoped token cannot use the model.</summary>
     internal bool IsBilled => ApiKey is not null;
 

@@ -26,6 +26,7 @@ internal static class ModelHttp
         {
             AllowAutoRedirect = false,
             UseCookies = false,
+            UseProxy = !url.IsLoopback,
             ConnectTimeout = ConnectTimeout,
             MaxResponseHeadersLength = 64,
             AutomaticDecompression = DecompressionMethods.None,

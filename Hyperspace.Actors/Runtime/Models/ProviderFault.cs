@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Runtime.Models;
 
@@ -34,6 +35,10 @@ public enum FaultKind
 /// <param name="Reason">The provider's own words on one line, without the key. They can quote the request.</param>
 public sealed partial record ProviderFault(FaultKind Kind, int Status, string Reason)
 {
+    /// <summary>The <see cref="Code"/> of a request that had no answer in time.</summary>
+    public const string TimeoutCode = "timeout";
+
+    private const string BudgetExceeded = "budget_exceeded";
     private const int MaxReasonLength = 600;
     private const int MaxCodeLength = 100;
 
@@ -45,6 +50,51 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
 
     /// <summary>The time for which the provider asks the caller to wait, or null.</summary>
     public TimeSpan? RetryAfter { get; init; }
+
+    /// <summary>A code from which <see cref="From(int, string?, string)"/> finds the same kind again.</summary>
+    public string? StandardCode =>
+        Kind switch
+        {
+            FaultKind.Account when Code is not BudgetExceeded => "insufficient_quota",
+            FaultKind.Size => ModelError.ContextLengthExceeded,
+            FaultKind.Content => "content_filter",
+            FaultKind.Busy => "rate_limited",
+            _ => Code,
+        };
+
+    /// <summary>The kind of the fault as a sentence, without any of the provider's words.</summary>
+    public string Summary =>
+        Kind switch
+        {
+            FaultKind.Account when Code is BudgetExceeded => "The agent's token has too little left of its limit, or of its share of the daily limit.",
+            FaultKind.Account => "The model's account, key or spending limit does not allow the request.",
+            FaultKind.Parameter => "The model's provider refused the request.",
+            FaultKind.Size => "The prompt is too large for the model.",
+            FaultKind.Content => "The provider's content filter refused the text.",
+            FaultKind.Busy when RetryAfter is { } wait => $"The model is busy for {Math.Ceiling(wait.TotalSeconds)} more seconds.",
+            FaultKind.Busy => "The model is busy.",
+            _ => "The model's request failed.",
+        };
+
+    /// <summary>The action that a person can take.</summary>
+    public string Remedy =>
+        Kind switch
+        {
+            FaultKind.Account when Code is BudgetExceeded => "Run 'hyperspace token update NAME --limit USDC', or raise 'daily-limit'.",
+            FaultKind.Account => "Check the key, the account's credit and its limits.",
+            FaultKind.Parameter => "Check the model's name and URL.",
+            FaultKind.Size => "Enlarge the model's context, or use another model.",
+            FaultKind.Content => "Change the text, or use another model.",
+            FaultKind.Busy => "Wait, or raise the account's rate limit.",
+            _ => "Check that the model's server is running.",
+        };
+
+    /// <summary>Returns the fault of a request that had no answer in time.</summary>
+    public static ProviderFault TimedOut(TimeSpan timeout) =>
+        new(FaultKind.Outage, 0, $"The model did not answer within {timeout.TotalSeconds:0} seconds.") { Code = TimeoutCode };
+
+    /// <summary>Classifies the error of a mesh model.</summary>
+    public static ProviderFault From(ModelError error) => From(error.Status, error.Code, error.Message);
 
     /// <summary>Classifies an error of which no body is left, such as an exception's text. The status is 0 if it is unknown.</summary>
     public static ProviderFault From(int status, string? code, string reason) =>
@@ -108,6 +158,9 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
         return wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
     }
 
+    /// <summary>Returns the cause, the provider's reason and the remedy, for a person.</summary>
+    public string Describe() => $"{Summary} Reason: {Reason.TrimEnd('.')}. {Remedy}";
+
     /// <summary>Returns whether the provider names a parameter, in snake case or camel case.</summary>
     public bool Names(string parameter) =>
         $"{Parameter} {Reason}"
@@ -136,8 +189,9 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
 
     // "Quota" and "billing" prove nothing, because Gemini and Groq use both words in an ordinary rate limit.
     [GeneratedRegex(
-        @"insufficient.?(?:quota|balance|credit|funds)|exceeded_current_quota|credit balance|out of credits|available credits|(?:spend(?:ing)?|billing.hard).limit"
-            + @"|API usage limits|(?:invalid|incorrect).(?:x-)?api.?key|api.?key.(?:is.)?(?:not.valid|invalid|expired)|limit: 0\b",
+        @"insufficient.?(?:quota|balance|credit|funds)|exceeded_current_quota|credit balance|out of credits|available credits"
+            + @"|(?:spend(?:ing)?|billing.hard).limit|API usage limits"
+            + @"|(?:invalid|incorrect).(?:x-)?api.?key|api.?key.(?:is.)?(?:not.valid|invalid|expired)|limit: 0\b",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex AccountWords();
@@ -150,8 +204,9 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
 
     // llama.cpp's "Context size has been exceeded" is absent on purpose: concurrent requests cause it.
     [GeneratedRegex(
-        @"context.length.exceeded|exceeds? (?:the )?(?:available |model.s )?(?:maximum )?context|maximum (?:context|prompt) length|longer than the (?:context|max)"
-            + @"|context window|(?:prompt|input|request) (?:is )?too (?:long|large)|too large to process|exceeds the maximum number of tokens",
+        @"context.length.exceeded|exceed_context|exceeds? (?:the )?(?:available |model.s )?(?:maximum )?context"
+            + @"|maximum (?:context|prompt) length|longer than the (?:context|max)|context window"
+            + @"|(?:prompt|input|request) (?:is )?too (?:long|large)|too large to process|exceeds the maximum number of tokens",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex SizeWords();

@@ -42,8 +42,8 @@ internal sealed partial class TextEmbedder(
     {
         _ when generator is not null => generator,
         OnnxModel onnx => new OnnxEmbedder(onnx, time),
-        ModelEndpoint endpoint => ModelClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
-        MeshModel mesh when getInference is not null => new MeshModelClient(mesh.Name, getInference),
+        ModelEndpoint endpoint => EmbeddingClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
+        MeshModel mesh when getInference is not null => new MeshEmbedder(mesh.Name, getInference),
         _ => throw new ArgumentException($"Unsupported embedding model type: {model.GetType().Name}.", nameof(model)),
     };
 

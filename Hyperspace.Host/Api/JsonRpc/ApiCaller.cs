@@ -57,6 +57,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The name of the caller's review link, or null for any other caller.</summary>
     public string? ReviewLink { get; init; }
 
+    /// <summary>Whether the caller is the gateway's own middleware, which acts for a token.</summary>
+    public bool IsGateway { get; init; }
+
     /// <summary>The settings that the gateway stores with the run that it records, or null for any other caller.</summary>
     public string? GatewaySettings { get; init; }
 

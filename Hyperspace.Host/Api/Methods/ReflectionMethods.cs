@@ -26,7 +26,9 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
         {
             Scope = actors.Scope,
             InputTokens = request.InputTokens,
+            IsCutOff = request.CutOff,
             Error = request.Error,
+            HasNoKey = RequestScope.Caller.IsGateway,
             Status = request.Status,
             Code = request.Code,
         };

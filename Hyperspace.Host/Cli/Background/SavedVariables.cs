@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
@@ -64,7 +65,7 @@ internal static partial class SavedVariables
         var chains = Path.Combine(data, HostFiles.Chains);
         return
         [
-            ModelEndpointOption.KeyVariable,
+            .. ModelKeys.ListVariables(new Settings(data).ReadModels()),
             MatrixOption.KeyVariable,
             SkillFolders.HomeVariable,
             .. NetworkVariables.Names,

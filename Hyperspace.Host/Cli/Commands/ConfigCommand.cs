@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -110,6 +111,7 @@ internal static class ConfigCommand
         }
         else
         {
+            SavedVariables.Load(cli.Data);
             new Settings(cli.Data).Read();
         }
 

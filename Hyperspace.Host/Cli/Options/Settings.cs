@@ -124,7 +124,7 @@ internal sealed class Settings
             options = setting.Apply(options, Get(setting));
         }
 
-        options = options with { Database = ReadDatabase(), Stripe = ReadStripe() };
+        options = options with { Database = ReadDatabase(), Stripe = ReadStripe(), Learning = ModelKeys.Assign(options.Learning) };
         var apiPort = (int)SettingTypes.Port.Parse(Get(PeerSettings.ApiPort));
         return (options, apiPort);
 
@@ -133,6 +133,19 @@ internal sealed class Settings
             var replacement = IsSelected(setting) ? null : replaceDefault?.Invoke(setting);
             return replacement is null ? this[setting] : new SettingValue(replacement, setting.Option);
         }
+    }
+
+    /// <summary>Returns the options that name a model at a URL, without keys. Invalid values are left to the peer's start, which reports them.</summary>
+    public LearningOptions ReadModels()
+    {
+        return new()
+        {
+            Planner = Read("planner"),
+            ReflectionModel = Read("reflection-model"),
+            Embedder = Read("embedder"),
+        };
+
+        ModelEndpoint? Read(string name) => ModelEndpointOption.Parse(this[PeerSettings.Get(name)].Text, out _);
     }
 
     /// <summary>Returns the log settings.</summary>

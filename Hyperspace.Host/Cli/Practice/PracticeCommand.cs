@@ -6,7 +6,9 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using static Hyperspace.Host.Cli.Common.CommonOptions;
 
 namespace Hyperspace.Host.Cli.Practice;
@@ -30,11 +32,12 @@ internal sealed class PracticeCommand(CommandContext cli)
     };
     private static readonly Option<string?> Type = new("--task-type") { Description = "The task type of the lessons (default: the file's name)." };
     private static readonly Option<FileInfo?> Prompt = new("--prompt") { Description = "A file with the agent's system prompt." };
-    private static readonly Option<string?> Model = new("--model")
-    {
-        Description = "The URL of an OpenAI-compatible server. Put its key in HYPERSPACE_MODEL_KEY.",
-    };
+    private static readonly Option<string?> Model = new("--model") { Description = "The URL of an OpenAI-compatible server." };
     private static readonly Option<string?> ModelName = new("--model-name") { Description = "The model's name (default: the server's only model)." };
+    private static readonly Option<string?> KeyVariable = new("--model-key-env")
+    {
+        Description = "The variable with the model's key (default: HYPERSPACE_MODEL_KEY, unless your peer's settings give that to another server).",
+    };
     private static readonly Option<string?> Agent = new("--agent") { Description = "A shell command that answers a prompt from stdin, instead of --model." };
     private static readonly Option<string?> Check = new("--check") { Description = "A shell command that exits with code 0 if the task is solved." };
     private static readonly Option<int?> Test = new("--test")
@@ -75,6 +78,7 @@ internal sealed class PracticeCommand(CommandContext cli)
             Prompt,
             Model,
             ModelName,
+            KeyVariable,
             Agent,
             Check,
             Input,
@@ -121,9 +125,8 @@ internal sealed class PracticeCommand(CommandContext cli)
         var cases = ReadCases();
         var answers = cli.Get(Check) is null ? RecognizeAnswers(cases!) : AnswerKind.Labels;
         var given = ReadText(Lessons).Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(Bullet, StringComparison.Ordinal)).ToList();
-        using var model = cli.Get(Model) is { } url ? new PracticeModel(url, Timeout) : null;
+        using var model = cli.Get(Model) is { } url ? await SelectModelAsync(url) : null;
         var solver = new PracticeSolver(ReadText(Prompt), model, CreateCommands());
-        await (model?.SelectAsync(cli.Get(ModelName), cli.Token) ?? Task.CompletedTask);
         Directory.CreateDirectory(cli.Get(Out) ?? ".");
 
         object?[] agent = [solver.SystemPrompt, cli.Get(Model), model?.Name, cli.Get(Agent), cli.Get(Check), solver.Commands?.Folder];
@@ -154,6 +157,13 @@ internal sealed class PracticeCommand(CommandContext cli)
                 $"The results would overwrite {input.Name}. Pass another --out or --export.",
             _ => null,
         };
+
+    private Task<PracticeModel> SelectModelAsync(string address)
+    {
+        var url = ModelEndpointOption.ParseUrl(address) ?? throw CommandException.Usage("Invalid --model: expected a URL such as http://127.0.0.1:11434/v1.");
+        var key = ModelKeys.Find(url, cli.Get(KeyVariable), new Settings(cli.Data).ReadModels());
+        return PracticeModel.SelectAsync(url, cli.Get(ModelName), key, Timeout, cli.Token);
+    }
 
     private string ReadText(Option<FileInfo?> option) => cli.Get(option) is { } file ? SmallFile.ReadText(file.FullName, MaxTextLength).Trim() : "";
 
@@ -227,7 +237,9 @@ internal sealed class PracticeCommand(CommandContext cli)
         var report = PracticeReport.Count(lessons, training.Count, tested);
         return report.Tested > 0
             ? report
-            : throw new CommandException("No test case was judged. A --check must exit with code 0 or 1, and a model must reply YES or NO.");
+            : throw new CommandException(
+                "No test case was judged. The model must accept the prompts, a --check must exit with code 0 or 1, and a judge must reply YES or NO."
+            );
     }
 
     private (List<PracticeTask> Training, List<PracticeTask> Tests) Split(List<PracticeTask> cases)

@@ -166,15 +166,17 @@ internal sealed class PracticeLoop(
 
         // Equal answers share one verdict, so that the judge's noise cannot show a difference.
         var prompt = PracticePrompts.Judge(task, result.Answer);
-        var reply = await session.OnceAsync([prompt], () => solver.AskAsync(prompt, maxTokens: null, cancellationToken));
+        var reply = await session.OnceAsync([prompt], () => AskAsync(prompt));
         return result with { Passed = PracticePrompts.ReadVerdict(reply.Text), IsModelJudged = true };
     }
+
+    private async Task<SavedReply> AskAsync(string prompt) => new((await solver.AskAsync(prompt, maxTokens: null, cancellationToken)).Text);
 
     private async Task<(string Prompt, List<PracticeTask> Tasks)> ProposeAsync(int count, List<PracticeTask> given, List<PracticeTask> tests)
     {
         var prompt = PracticePrompts.Propose(count, solver.Commands!.Check!, given.Take(MaxExamples), _rated.TakeLast(2 * MaxExamples));
         using var progress = ProgressIndicator.Start("Proposing tasks");
-        var reply = await session.OnceAsync(["propose", _round], () => solver.AskAsync(prompt, maxTokens: null, cancellationToken));
+        var reply = await session.OnceAsync(["propose", _round], () => AskAsync(prompt));
         var tasks = $"{reply.Text}".Split('\n', StringSplitOptions.TrimEntries).Select(line => PracticeTask.Parse(line.TrimEnd(','))).OfType<PracticeTask>();
         return (prompt, [.. tasks.ExceptBy(given.Concat(tests).Select(task => task.Text), task => task.Text, StringComparer.OrdinalIgnoreCase).Take(count)]);
     }
@@ -261,7 +263,7 @@ internal sealed class PracticeLoop(
             for (var i = 0; i < MaxReflections && await api.CallAsync(begin, cancellationToken) is { Id: { } id, Prompt: { } prompt } request; i++)
             {
                 var reply = await solver.AskAsync(prompt, request.MaxTokens, cancellationToken);
-                var ended = await api.CallAsync(new LearningEndReflection(id, reply.Text, reply.Tokens, reply.InputTokens, reply.Error), cancellationToken);
+                var ended = await api.CallAsync(ReflectionEnds.From(id, reply), cancellationToken);
                 rejected.AddRange(ended.Rejected);
             }
         }
@@ -275,6 +277,8 @@ internal sealed class PracticeLoop(
         var row = new ExportRow(role, _round, prompt, response, reward, advantage, successRate, PracticeRules.IsOnFrontier(successRate ?? 0));
         export.WriteLine(JsonSerializer.Serialize(row, ApiJson.Options));
     }
+
+    private sealed record SavedReply(string? Text);
 
     private sealed record ExportRow(
         string Role,

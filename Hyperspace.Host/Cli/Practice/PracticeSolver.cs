@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Practice;
@@ -20,10 +21,10 @@ internal sealed record PracticeSolver(string SystemPrompt, PracticeModel? Model,
         }
 
         var completion = await Model.CompleteAsync(GetPrompt(lessons), task.Text, maxTokens: null, cancellationToken);
-        if (completion.Text is null)
+        if (completion.Fault is { } fault)
         {
-            Print.Notices($"Line {task.Line} counts as wrong. {completion.Error}");
-            return new("", Passed: false, "");
+            Print.Notices($"Line {task.Line} is not scored. {fault.Describe()}");
+            return new("", Passed: null, "");
         }
 
         var answer = Truncation.ToLength(completion.Text, PracticeTask.MaxLength);

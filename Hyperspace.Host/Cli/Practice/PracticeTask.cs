@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
@@ -62,7 +63,7 @@ internal sealed partial record PracticeTask(string Text, string Json, string? Ex
     }
 
     /// <summary>Removes a model's reasoning and a code fence.</summary>
-    public static string Unwrap(string text) => ReasoningOrFence().Replace(text.Trim(), "");
+    public static string Unwrap(string text) => Fence().Replace(AnswerText.RemoveThinking(text).Trim(), "");
 
     private static string Normalize(string text)
     {
@@ -70,6 +71,6 @@ internal sealed partial record PracticeTask(string Text, string Json, string? Ex
         return line.TrimStart('`', '*', '"').TrimEnd('`', '*', '"', '.') is { Length: > 0 } bare ? bare : line;
     }
 
-    [GeneratedRegex(@"\A(?:<think>.*?</think>\s*)?(?:```\w*\r?\n)?|```\z", RegexOptions.Singleline)]
-    private static partial Regex ReasoningOrFence();
+    [GeneratedRegex(@"\A```\w*\r?\n|```\z")]
+    private static partial Regex Fence();
 }

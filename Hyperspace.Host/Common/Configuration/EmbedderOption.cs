@@ -9,12 +9,12 @@ internal static class EmbedderOption
     internal const string OnnxSyntax = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
 
     /// <summary>Parses the option's value. Returns null and an error message if the value is invalid.</summary>
-    internal static IEmbeddingModel? Parse(string text, string? key, out string error)
+    internal static IEmbeddingModel? Parse(string text, out string error)
     {
         const string Prefix = "onnx=";
         if (!text.TrimStart().StartsWith(Prefix, StringComparison.OrdinalIgnoreCase))
         {
-            var endpoint = (IEmbeddingModel?)ModelEndpointOption.ParseModel(text, key, out error);
+            var endpoint = (IEmbeddingModel?)ModelEndpointOption.ParseModel(text, out error);
             if (endpoint is MeshModel { Name: ModelOffer.Auto })
             {
                 error = "mesh=auto is invalid for embeddings, because the vectors of different models cannot be compared. Use mesh=NAME.";

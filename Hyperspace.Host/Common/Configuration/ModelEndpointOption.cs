@@ -1,31 +1,33 @@
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Host.Common.Configuration;
 
 /// <summary>A <c>start</c> option that specifies a chat model, such as <c>--planner openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
-internal static class ModelEndpointOption
+internal static partial class ModelEndpointOption
 {
-    internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";
     private const string SyntaxHint = "Use mesh=NAME, openai=URL,model=NAME or ollama=URL,model=NAME";
     private const int MaxModelLength = 256;
 
     /// <summary>Parses a mesh model or an endpoint. Returns null and an error message if the value is invalid.</summary>
-    internal static IChatModel? ParseModel(string text, string? key, out string error)
+    internal static IChatModel? ParseModel(string text, out string error)
     {
         error = "";
         var (source, model) = SplitPair(text);
         var isValidName = model == ModelOffer.Auto || ModelOffer.IsValidName(model);
-        return source == "mesh" && isValidName ? new MeshModel(model) : Parse(text, key, out error);
+        return source == "mesh" && isValidName ? new MeshModel(model) : Parse(text, out error);
     }
 
     /// <summary>
-    /// Parses an endpoint. Returns null and an error message if the value is invalid. The message never includes the value, because users paste API keys
-    /// into URLs.
+    /// Parses an endpoint, without its key. Returns null and an error message if the value is invalid. The message never includes the value, because users
+    /// paste API keys into URLs.
     /// </summary>
-    internal static ModelEndpoint? Parse(string text, string? key, out string error)
+    internal static ModelEndpoint? Parse(string text, out string error)
     {
-        var parts = text.Split(',', 2, StringSplitOptions.TrimEntries);
+        var named = KeySuffix().Match(text);
+        var variable = named.Success ? named.Groups[1].Value.Trim() : null;
+        var parts = text[..^named.Length].Split(',', 2, StringSplitOptions.TrimEntries);
         var (wire, address) = SplitPair(parts[0]);
         var (label, model) = parts.Length == 2 ? SplitPair(parts[1]) : ("", "");
         ModelWire? protocol = wire switch
@@ -42,18 +44,20 @@ internal static class ModelEndpointOption
 
         if (ParseUrl(address) is not { } url)
         {
-            error = $"invalid model URL. {SyntaxHint}, with an http or https URL that has no user, query or fragment. Put the API key in {KeyVariable}.";
+            error =
+                $"invalid model URL. {SyntaxHint}, with an http or https URL that has no user, query or fragment. "
+                + $"Put the API key in {ModelKeys.DefaultVariable}.";
             return null;
         }
 
-        if (!IsValidKey(key))
+        if (variable is not null && (variable.Length == 0 || !variable.All(c => char.IsAsciiLetterOrDigit(c) || c == '_')))
         {
-            error = $"the API key in {KeyVariable} contains characters that are not allowed in an HTTP header. Copy the key again.";
+            error = "invalid key-env. End the setting with ,key-env=VARIABLE, and put the key itself in that environment variable.";
             return null;
         }
 
         error = "";
-        return new ModelEndpoint(protocol.Value, url, model, key);
+        return new ModelEndpoint(protocol.Value, url, model, ApiKey: null) { KeyVariable = variable };
     }
 
     /// <summary>Returns an HTTP or HTTPS URL without a user, query or fragment, or null for any other text.</summary>
@@ -74,4 +78,7 @@ internal static class ModelEndpointOption
 
         return (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim());
     }
+
+    [GeneratedRegex(@",\s*key-env\s*=(.*)", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    private static partial Regex KeySuffix();
 }

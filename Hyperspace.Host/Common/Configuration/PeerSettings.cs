@@ -18,7 +18,7 @@ internal static class PeerSettings
     private const string SecretHelp = "Other users of this machine can see command lines, so prefer the environment variable or 'hyperspace config set NAME -'";
     private const string ModelHelp =
         "mesh=NAME, openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, "
-        + $"and set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key";
+        + $"and put an API key in {ModelKeys.DefaultVariable}, or name its variable by adding ,key-env=VARIABLE";
 
     private static readonly PayOptions Pay = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
     private static readonly SettingType<(bool IsOff, long? Megabytes)> RelayBudget = new SettingType<(bool IsOff, long? Megabytes)>(v =>

@@ -305,7 +305,7 @@ internal static class SettingTypes
             return null;
         }
 
-        return ModelEndpointOption.ParseModel(value.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw value.Error(error);
+        return ModelEndpointOption.ParseModel(value.Text, out var error) ?? throw value.Error(error);
     }
 
     private static IEmbeddingModel? ParseEmbeddingModel(SettingValue value)
@@ -320,7 +320,7 @@ internal static class SettingTypes
             return null;
         }
 
-        return EmbedderOption.Parse(value.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw value.Error(error);
+        return EmbedderOption.Parse(value.Text, out var error) ?? throw value.Error(error);
     }
 
     private static string FormatSize(long bytes) =>

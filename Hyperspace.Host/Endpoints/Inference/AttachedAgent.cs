@@ -2,8 +2,11 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Client;
 using Hyperspace.Client.Agents;
 using Hyperspace.Client.Api;
@@ -15,11 +18,19 @@ using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;
 using Hyperspace.Host.Endpoints.Inference.Forwarding;
 using Hyperspace.Host.Endpoints.Inference.Translation;
+using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>The parts of the peer that an <see cref="AttachedAgent"/> uses.</summary>
-internal sealed record GatewayServices(IHyperspaceApi Api, IInference Inference, ScopedTokens Tokens, OutsideText Outside, ProviderReflection Reflection);
+internal sealed record GatewayServices(
+    IHyperspaceApi Api,
+    IInference Inference,
+    ScopedTokens Tokens,
+    OutsideText Outside,
+    ModelProviders Providers,
+    TimeProvider Time
+);
 
 /// <summary>
 /// The middleware of one token and task type, which runs inside the peer. It calls the API as a remote agent with that token would, and shares no state with
@@ -31,6 +42,7 @@ internal sealed class AttachedAgent : IHyperspaceApi
     private const int MaxSettingsLength = 512;
 
     private readonly ConcurrentDictionary<string, string?> _settingsByModel = new();
+    private readonly ConcurrentDictionary<string, (string Settings, ModelClient Client)> _reflectors = new();
     private readonly GatewayServices _services;
     private readonly ApiCaller _caller;
     private readonly PeerReporter _reporter;
@@ -39,7 +51,13 @@ internal sealed class AttachedAgent : IHyperspaceApi
     public AttachedAgent(ScopedToken token, Audience audience, MiddlewareOptions options, GatewayServices services, CancellationToken stopping)
     {
         _services = services;
-        _caller = ApiCaller.For(token) with { Scope = TokenScope.Remote, Audience = audience, Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) };
+        _caller = ApiCaller.For(token) with
+        {
+            Scope = TokenScope.Remote,
+            Audience = audience,
+            Reader = LocalReader.ForToken(token.Id, isCodingAgent: false),
+            IsGateway = true,
+        };
         _reporter = new(this, options);
         _stopping = stopping;
         Runs = new(_reporter, options);
@@ -198,55 +216,33 @@ internal sealed class AttachedAgent : IHyperspaceApi
         async reflection =>
         {
             RequestScope.Begin(_caller);
-            var options = new InferenceOptions
+            var options = new ModelRequestOptions
             {
-                Scope = scope,
-                Seller = settings.Seller,
-                TokenId = _caller.TokenId,
+                Timeout = ModelApiLimits.ProviderTimeout,
+                MaxWait = ReflectionLimits.MaxWait,
+                MaxOutputTokens = reflection.MaxTokens,
+                Effort = settings.Effort,
+                Routing = new()
+                {
+                    Scope = scope,
+                    Seller = settings.Seller,
+                    TokenId = _caller.TokenId,
+                },
             };
-            try
-            {
-                var (text, usage) = await _services.Reflection.TrySendAsync(model, reflection, settings, options, _stopping)
-                    ?? await ReflectAsync(model, reflection, settings, options);
-                return new(reflection.Id!, text, int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
-            }
-            catch (ModelRequestException e)
-            {
-                var (status, code, message) = e.Error;
-                return new(reflection.Id!, Error: Shorten(message), Status: status, Code: Shorten(code));
-            }
-
-            static string Shorten(string text) => ChatTranscript.Shorten(text, ReflectionPoller.MaxErrorLength);
+            var answer = await GetClient(model, settings).CompleteAsync([new(ChatRole.User, reflection.Prompt)], options, _stopping);
+            return ReflectionEnds.From(reflection.Id!, answer);
         };
 
-    private async Task<(string Text, TokenUsage Usage)> ReflectAsync(
-        string model,
-        ReflectionRequest reflection,
-        ReflectionSettings settings,
-        InferenceOptions options
-    )
+    // A client remembers what its model refuses. The poller bounds the number of models.
+    private ModelClient GetClient(string model, ReflectionSettings settings)
     {
-        var request = ChatRequestBuilder.Validate(ProviderReflection.CreateBody(model, reflection, settings with { Api = ModelRoute.Chat, Retention = [] }));
-        var answer = new ChatAnswer();
-        var usage = default(TokenUsage);
-        await foreach (var chatEvent in _services.Inference.ChatAsync(request, options, _stopping))
+        var key = JsonSerializer.Serialize(settings);
+        if (_reflectors.GetValueOrDefault(model).Settings != key)
         {
-            switch (chatEvent)
-            {
-                case ChatEvent.Started:
-                    await _services.Outside.Watch()(chatEvent);
-                    break;
-                case ChatEvent.Text text:
-                    answer.Add(text);
-                    break;
-                case ChatEvent.Finished finished:
-                    usage = finished.Usage;
-                    break;
-                case ChatEvent.Failed { Error: var error }:
-                    throw new ModelRequestException(error);
-            }
+            var mesh = new MeshTransport(model, () => _services.Inference, started => _services.Outside.Watch()(started));
+            _reflectors[model] = (key, new(new GatewayTransport(model, settings, _services.Providers, mesh, _services.Time), _services.Time));
         }
 
-        return (ChatTurns.ReadText(answer), usage);
+        return _reflectors[model].Client;
     }
 }

@@ -8,8 +8,8 @@ public class EmbedderOptionTests
     [Fact]
     public void Endpoint_is_parsed_in_the_same_format_as_the_planner_endpoint() =>
         Assert.Equal(
-            new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "bge-small", "secret-key"),
-            EmbedderOption.Parse("openai=http://127.0.0.1:8000/v1,model=bge-small", "secret-key", out _)
+            new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "bge-small", null),
+            EmbedderOption.Parse("openai=http://127.0.0.1:8000/v1,model=bge-small", out _)
         );
 
     [Fact]
@@ -19,17 +19,17 @@ public class EmbedderOptionTests
         try
         {
             var text = $"ONNX= {folder.FullName}";
-            Assert.Null(EmbedderOption.Parse(text, null, out var error));
+            Assert.Null(EmbedderOption.Parse(text, out var error));
             Assert.Contains("model.onnx and vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "model.onnx"), "");
-            Assert.Null(EmbedderOption.Parse(text, null, out error));
+            Assert.Null(EmbedderOption.Parse(text, out error));
             Assert.StartsWith("vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "vocab.txt"), "");
-            Assert.Equal(new OnnxModel(folder.FullName), EmbedderOption.Parse(text, null, out error));
+            Assert.Equal(new OnnxModel(folder.FullName), EmbedderOption.Parse(text, out error));
             Assert.Empty(error);
             Assert.Equal(
                 new OnnxModel(folder.FullName),
-                EmbedderOption.Parse($"onnx={Path.GetRelativePath(Environment.CurrentDirectory, folder.FullName)}", null, out _)
+                EmbedderOption.Parse($"onnx={Path.GetRelativePath(Environment.CurrentDirectory, folder.FullName)}", out _)
             );
         }
         finally
@@ -45,7 +45,7 @@ public class EmbedderOptionTests
     [InlineData("openai=http://user:sk-secret@127.0.0.1/v1,model=x", "HYPERSPACE_MODEL_KEY")]
     public void Invalid_value_is_rejected_with_a_remedy_and_without_echoing_secrets(string text, string expected)
     {
-        Assert.Null(EmbedderOption.Parse(text, null, out var error));
+        Assert.Null(EmbedderOption.Parse(text, out var error));
         Assert.Contains(expected, error, StringComparison.Ordinal);
         Assert.DoesNotContain("sk-secret", error, StringComparison.Ordinal);
     }

@@ -9,10 +9,10 @@ public class ModelEndpointOptionTests
     public void Protocol_url_and_model_are_parsed_and_the_api_key_is_never_printed()
     {
         Assert.Equal(
-            new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "qwen2.5:7b,q4", "secret-key"),
-            ModelEndpointOption.Parse("openai=http://127.0.0.1:8000/v1,model=qwen2.5:7b,q4", "secret-key", out _)
+            new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "qwen2.5:7b,q4", null),
+            ModelEndpointOption.Parse("openai=http://127.0.0.1:8000/v1,model=qwen2.5:7b,q4", out _)
         );
-        var ollama = ModelEndpointOption.Parse("OLLAMA=https://models.example, model=llama3", null, out _)!;
+        var ollama = ModelEndpointOption.Parse("OLLAMA=https://models.example, model=llama3", out _)!;
         Assert.Equal((ModelWire.Ollama, "llama3", null), (ollama.Api, ollama.Model, ollama.ApiKey));
         Assert.DoesNotContain("secret-key", (ollama with { ApiKey = "secret-key" }).ToString(), StringComparison.Ordinal);
     }
@@ -20,11 +20,11 @@ public class ModelEndpointOptionTests
     [Fact]
     public void Mesh_model_is_parsed_and_an_embedder_rejects_auto()
     {
-        Assert.Equal(new MeshModel("qwen2.5:7b"), ModelEndpointOption.ParseModel("mesh=qwen2.5:7b", null, out _));
-        Assert.Equal(new MeshModel("auto"), ModelEndpointOption.ParseModel("mesh=auto", null, out _));
-        Assert.Null(ModelEndpointOption.ParseModel("mesh=", null, out _));
-        Assert.Equal(new MeshModel("bge"), EmbedderOption.Parse("mesh=bge", null, out _));
-        Assert.Null(EmbedderOption.Parse("mesh=auto", null, out var error));
+        Assert.Equal(new MeshModel("qwen2.5:7b"), ModelEndpointOption.ParseModel("mesh=qwen2.5:7b", out _));
+        Assert.Equal(new MeshModel("auto"), ModelEndpointOption.ParseModel("mesh=auto", out _));
+        Assert.Null(ModelEndpointOption.ParseModel("mesh=", out _));
+        Assert.Equal(new MeshModel("bge"), EmbedderOption.Parse("mesh=bge", out _));
+        Assert.Null(EmbedderOption.Parse("mesh=auto", out var error));
         Assert.Contains("Use mesh=NAME", error, StringComparison.Ordinal);
     }
 
@@ -39,15 +39,8 @@ public class ModelEndpointOptionTests
     [InlineData("openai=http://127.0.0.1/v1?key=sk-secret,model=x", "HYPERSPACE_MODEL_KEY")]
     public void Invalid_value_is_rejected_with_a_remedy_and_without_echoing_secrets(string text, string expected)
     {
-        Assert.Null(ModelEndpointOption.Parse(text, null, out var error));
+        Assert.Null(ModelEndpointOption.Parse(text, out var error));
         Assert.Contains(expected, error, StringComparison.Ordinal);
         Assert.DoesNotContain("sk-secret", error, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Api_key_with_invalid_header_characters_is_rejected_without_being_echoed()
-    {
-        Assert.Null(ModelEndpointOption.Parse("openai=http://127.0.0.1/v1,model=x", "broken\nkey", out var error));
-        Assert.DoesNotContain("broken", error, StringComparison.Ordinal);
     }
 }

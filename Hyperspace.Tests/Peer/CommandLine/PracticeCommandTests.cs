@@ -102,7 +102,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
             response.Headers.RetryAfter = "0";
             var content = $"{request["messages"]![0]!["content"]}" switch
             {
-                var prompt when request.ContainsKey("max_completion_tokens") => desk.Answer(prompt),
+                var prompt when request.ContainsKey("max_tokens") => desk.Answer(prompt),
                 var prompt => prompt.Contains("billing", StringComparison.Ordinal) ? "Use billing." : "general",
             };
             return Interlocked.Increment(ref requests) == 1

@@ -7,20 +7,26 @@ namespace Hyperspace.Tests.Learning;
 public class ModelFaultTests
 {
     [Theory]
-    [InlineData(402, "budget_exceeded", "The agent's token")]
-    [InlineData(402, "tool_failed", "The model's request failed")]
-    [InlineData(413, "too_large", "The model refused")]
-    [InlineData(502, "context_length_exceeded", "The model refused")]
-    public void Failure_is_classified_by_its_status_and_code(int status, string code, string expected)
+    [InlineData(402, "budget_exceeded", "No credit.", "The agent's token")]
+    [InlineData(402, "tool_failed", "No credit.", "The model's account")]
+    [InlineData(413, "too_large", "No credit.", "The prompt is too large")]
+    [InlineData(502, "context_length_exceeded", "No credit.", "The prompt is too large")]
+    [InlineData(null, null, "Error code: 400 - Your credit balance is too low, key-123", "The model's account")]
+    [InlineData(null, null, "HTTP 401 (key-123)", "The model's account")]
+    [InlineData(null, null, "Connection refused, key-123", "The model's request failed")]
+    public void Adapters_error_is_classified_and_not_quoted(int? status, string? code, string error, string expected)
     {
         var end = new ReflectionCommands.End("id", null, null)
         {
             Scope = ProjectScope.Unrestricted,
-            Error = "The token has no credit.",
+            Error = error,
             Status = status,
             Code = code,
         };
 
-        Assert.StartsWith(expected, ModelFault.Find(end, 100, 100)!.Result, StringComparison.Ordinal);
+        var result = ModelFault.Find(end, "A prompt.", 100, 100)!.Result;
+
+        Assert.StartsWith(expected, result, StringComparison.Ordinal);
+        Assert.DoesNotContain("key-123", result, StringComparison.Ordinal);
     }
 }

@@ -79,13 +79,13 @@ public abstract class RunStoreContract : IDisposable
         Assert.Single(store.ListRated(Key, "model", Reading.Correction, 9));
         Assert.Empty(store.ListRated(Key, "\0", Reading.Correction, 9));
 
-        await store.MarkReadAsync(store.ListRated(Key, null, Reading.Correction, 9), isSkipped: true);
+        await store.MarkReadAsync(store.ListRated(Key, null, Reading.Correction, 9));
         await store.SetReflectionAsync(Key, new() { Result = "Read." });
         await store.UpdateFailuresAsync(run.Number, new() { IsAnswered = true });
         await store.AddVersionAsync(Key, ["a"]);
         await store.AddVersionAsync(Key, ["b", "a"]);
 
-        Assert.Equal(new(1, 0, 1, 0, "Read.", ""), store.GetProgress(Key));
+        Assert.Equal(new(1, 0, 0, 0, "Read.", ""), store.GetProgress(Key));
         Assert.Equal([Key, Key], [.. store.ListPlaybooks(), .. store.ListPlaybooks(Key.TaskType)]);
         Assert.True(Assert.Single(store.ListFailures(Key.TaskType, long.MaxValue, 9)).Evidence.IsAnswered);
         Assert.Equal(["a", "b"], Assert.Single(store.GetVersions(Key)).Lessons);

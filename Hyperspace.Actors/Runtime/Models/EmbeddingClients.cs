@@ -1,7 +1,6 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 using OllamaSharp;
 using OpenAI;
@@ -9,22 +8,12 @@ using OpenAI;
 namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>
-/// Creates the client that matches a model endpoint's API. The clients never retry, because their callers have a fallback for failed requests.
+/// Creates the embedding client that matches a model endpoint's API. The clients never retry, because their callers have a fallback for failed requests.
 /// </summary>
-internal static class ModelClients
+internal static class EmbeddingClients
 {
     // The OpenAI package requires a key. The HTTP handler replaces this placeholder with the real key or removes it.
     private const string PlaceholderKey = "none";
-
-    /// <summary>Creates a chat client for a model. <paramref name="getInference"/> is called only for requests to a mesh model.</summary>
-    public static IChatClient CreateChatClient(IChatModel model, Func<IInference> getInference) =>
-        model is MeshModel mesh ? new MeshModelClient(mesh.Name, getInference) : CreateChatClient((ModelEndpoint)model);
-
-    /// <summary>Creates a chat client for a model endpoint.</summary>
-    public static IChatClient CreateChatClient(ModelEndpoint endpoint) =>
-        endpoint.Api == ModelWire.Ollama
-            ? CreateOllamaClient(endpoint, ModelHttp.MaxResponseBytes)
-            : CreateOpenAiClient(endpoint, ModelHttp.MaxResponseBytes).GetChatClient(endpoint.Model).AsIChatClient();
 
     /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxResponseBytes"/> bytes.</summary>
     public static IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(ModelEndpoint endpoint, int maxResponseBytes) =>

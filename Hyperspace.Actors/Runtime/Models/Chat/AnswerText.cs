@@ -1,0 +1,35 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Runtime.Common;
+
+namespace Hyperspace.Actors.Runtime.Models.Chat;
+
+/// <summary>Finds the answer within a model's text.</summary>
+public static partial class AnswerText
+{
+    /// <summary>Removes the thinking before an answer. Text that ends within its thinking has no answer.</summary>
+    public static string RemoveThinking(string text) =>
+        Thinking().Match(text) is { Length: > 0 } thinking && UntrustedJson.Sanitize(text) is null ? text[thinking.Length..].TrimStart() : text;
+
+    /// <summary>Returns the first JSON object of an answer, without prose or a code fence around it, or null if that object is absent or invalid.</summary>
+    public static string? FindObject(string text)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(ObjectStart().Match(text) is { Success: true } start ? text[start.Index..] : ""));
+            return JsonElement.ParseValue(ref reader).GetRawText();
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    // Some chat templates open the tag in the prompt, so the first block may have only its end.
+    [GeneratedRegex(@"\A(?:(?>(?:(?!</?think>).)*)</think>)?(?:\s*<(think|thinking|thought)>.*?(?:</\1>|\z))*", RegexOptions.Singleline)]
+    private static partial Regex Thinking();
+
+    [GeneratedRegex(@"\{\s*""")]
+    private static partial Regex ObjectStart();
+}
