@@ -70,7 +70,8 @@ internal sealed partial record AgentProfile(
         var interfaces = GetInterfaces(card, source).ToList();
         var modes = card.GetArrayOrEmpty("defaultInputModes").Concat(skills.SelectMany(skill => skill.GetArrayOrEmpty("inputModes"))).Select(AsString).ToList();
         var readsOnlyText = modes.Count > 0 && modes.TrueForAll(mode => mode?.StartsWith("text", StringComparison.OrdinalIgnoreCase) == true);
-        var usable = interfaces.Find(i => i.Usable is not null).Usable is { } first ? first with { ReadsOnlyText = readsOnlyText } : null;
+        var preferred = interfaces.OrderByDescending(i => i.IsExact).Select(i => i.Usable).FirstOrDefault(i => i is not null);
+        var usable = preferred is null ? null : preferred with { ReadsOnlyText = readsOnlyText };
         var problem = usable is null ? ExplainUnusable(interfaces.ConvertAll(i => i.Name)) : null;
 
         var description = Truncation.ToBytes(BuildDescription(card, skills), ToolDefinitionValidation.MaxDescriptionBytes);
@@ -113,7 +114,7 @@ internal sealed partial record AgentProfile(
     private static (AgentProfile?, Refusal?) Refused(string reason) =>
         (null, new Refusal(ErrorCodes.InvalidParams, $"Invalid 'agentCard': {reason} Pass an A2A agent card or its http(s) URL."));
 
-    private static IEnumerable<(AgentInterface? Usable, string Name)> GetInterfaces(JsonElement card, Uri? source)
+    private static IEnumerable<(AgentInterface? Usable, bool IsExact, string Name)> GetInterfaces(JsonElement card, Uri? source)
     {
         var streams = card.TryGetProperty("capabilities", out var capabilities) && capabilities.GetBooleanOrFalse("streaming");
         foreach (var i in card.GetArrayOrEmpty("supportedInterfaces"))
@@ -138,7 +139,7 @@ internal sealed partial record AgentProfile(
             yield return CreateInterface(i.GetStringOrNull("url"), i.GetStringOrNull("transport"), version, "");
         }
 
-        (AgentInterface?, string) CreateInterface(string? url, string? binding, string version, string tenant)
+        (AgentInterface?, bool, string) CreateInterface(string? url, string? binding, string version, string tenant)
         {
             if (source is not null)
             {
@@ -146,11 +147,16 @@ internal sealed partial record AgentProfile(
             }
 
             var isRest = binding?.ToUpperInvariant() == "HTTP+JSON";
+            var isJsonRpc = binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase);
+            var declared = A2aVersion.Parse(version);
             var isLegacy = version.StartsWith("0.", StringComparison.Ordinal);
-            var isSupported = isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase);
-            var isUsable = isSupported && IsHttpUrl(url);
+            var isExact = declared?.IsSupported(isJsonRpc) == true;
+
+            // Agents from before 0.3 do not check the version, and a handwritten card may have no valid one. Either is the last resort.
+            var isTolerated = isLegacy ? isJsonRpc : declared is null;
+            var isUsable = (isRest || isJsonRpc) && (isExact || isTolerated) && IsHttpUrl(url);
             var usable = isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null;
-            return (usable, $"{binding} {version} at '{Truncate(url ?? "", MaxQuotedUrlLength)}'");
+            return (usable, isExact, $"{binding} {version} at '{Truncate(url ?? "", MaxQuotedUrlLength)}'");
         }
     }
 

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -78,12 +79,12 @@ internal static class A2aEndpoint
                 return;
             }
 
-            ValidateVersion(context.Request, route.IsJsonRpc);
             var parameters = await ReadJsonBodyAsync(context);
+            id = parameters.FindMember("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
+            ValidateVersion(context.Request, route.IsJsonRpc);
             var method = route.Method;
             if (route.IsJsonRpc)
             {
-                id = parameters.FindMember("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
                 method = parameters.FindString("method")
                     ?? throw new A2aException(A2aError.InvalidRequest, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
                 parameters = parameters.FindMember("params") ?? default;
@@ -203,9 +204,7 @@ internal static class A2aEndpoint
     private static void ValidateVersion(HttpRequest request, bool isJsonRpc)
     {
         var version = request.Headers["A2A-Version"].ToString() is { Length: > 0 } header ? header : request.Query["A2A-Version"].ToString();
-        var isV1 = version is "" or "1" || version.StartsWith("1.", StringComparison.Ordinal);
-        var isV03 = isJsonRpc && version.StartsWith("0.3", StringComparison.Ordinal);
-        if (!isV1 && !isV03)
+        if (version.Length > 0 && A2aVersion.Parse(version)?.IsSupported(isJsonRpc) != true)
         {
             throw new A2aException(A2aError.VersionNotSupported, $"A2A version {version} is not supported. Use version 1.0, or 0.3 over JSON-RPC.");
         }

@@ -61,6 +61,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
     [InlineData("asked for", """{"streaming":false}""")]
     [InlineData("HTTP+JSON", null)]
     [InlineData("0.3", null)]
+    [InlineData("1.1 first", null)]
     [Partner("A2A servers")]
     public async Task Agent_is_called_and_paid_by_another_peer(string way, string? capabilities)
     {
@@ -71,6 +72,11 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         if (way == "HTTP+JSON")
         {
             card["supportedInterfaces"]!.AsArray().RemoveAt(0);
+        }
+        else if (way == "1.1 first")
+        {
+            var newer = JsonNode.Parse($$"""{"url":"{{partner.Url}}/newer","protocolBinding":"JSONRPC","protocolVersion":"1.1"}""");
+            card["supportedInterfaces"]!.AsArray().Insert(0, newer);
         }
 
         var id = await AnnounceAsync(card.DeepClone());

@@ -186,6 +186,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("a2a/tasks?statusTimestampAfter=yesterday", null, 400, "INVALID_PARAMS")]
     [InlineData("a2a/tasks?status=done", null, 400, "INVALID_PARAMS")]
     [InlineData("a2a/tasks?A2A-Version=0.3", null, 400, "VERSION_NOT_SUPPORTED")]
+    [InlineData("a2a/tasks?A2A-Version=1.9", null, 400, "VERSION_NOT_SUPPORTED")]
     [InlineData("a2a/nothing", null, 404, "METHOD_NOT_FOUND")]
     [InlineData("a2a/message:send", "{", 400, "PARSE_ERROR")]
     public async Task Error_response_has_the_A2A_reason_and_http_status(string path, string? body, int status, string reason)
@@ -193,6 +194,23 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         using var response = body is null ? await peer.Http.GetAsync(path) : await peer.Http.PostAsync(path, new StringContent(body));
         var error = (await response.Content.ReadFromJsonAsync<JsonObject>())!["error"]!;
         Assert.Equal((status, reason), ((int)response.StatusCode, error["details"]![0]!["reason"]!.GetValue<string>()));
+    }
+
+    [Theory]
+    [InlineData("1.0", "TASK_NOT_FOUND")]
+    [InlineData("1.0.1", "TASK_NOT_FOUND")]
+    [InlineData("1", "TASK_NOT_FOUND")]
+    [InlineData("0.3.0", "TASK_NOT_FOUND")]
+    [InlineData("1.9", "VERSION_NOT_SUPPORTED")]
+    [InlineData("1.x", "VERSION_NOT_SUPPORTED")]
+    [InlineData("0.30", "VERSION_NOT_SUPPORTED")]
+    public async Task Version_must_match_in_its_major_and_minor_number(string version, string reason)
+    {
+        using var call = new StringContent("""{"jsonrpc":"2.0","id":7,"method":"GetTask","params":{"id":"gone"}}""");
+        using var request = new HttpRequestMessage(HttpMethod.Post, "a2a") { Content = call, Headers = { { "A2A-Version", version } } };
+        using var response = await peer.Http.SendAsync(request);
+        var reply = (await response.Content.ReadFromJsonAsync<JsonObject>())!;
+        Assert.Equal((7, reason), ((int?)reply["id"], (string?)reply["error"]!["data"]![0]!["reason"]));
     }
 
     [Fact]

@@ -46,6 +46,21 @@ public class AnnouncedAgentTests
     }
 
     [Theory]
+    [InlineData("1.0", "1.1", "1.0")]
+    [InlineData("1.0.1", "2.0", "1.0.1", "0.3")]
+    [InlineData("0.3", "1.10", "0.3", "1.0")]
+    [InlineData("1.0", "0.2.5", "latest", "1.0")]
+    [InlineData("0.2.5", "1.1", "0.2.5")]
+    [InlineData(null, "1.1")]
+    public void Interface_is_selected_by_its_major_and_minor_version(string? expected, params string[] versions)
+    {
+        var interfaces = versions.Select(version => $$"""{"url":"https://a/{{version}}","protocolBinding":"JSONRPC","protocolVersion":"{{version}}"}""");
+        var profile = AgentProfile.Parse($$"""{"name":"a","supportedInterfaces":[{{string.Join(',', interfaces)}}]}""").Profile!;
+        Assert.Equal(expected, profile.Interface?.Url["https://a/".Length..]);
+        Assert.Equal(expected is null, profile.UnusableReason?.Contains("only JSONRPC 1.1", StringComparison.Ordinal) == true);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("localhost:4000")]
     [InlineData("[]")]
