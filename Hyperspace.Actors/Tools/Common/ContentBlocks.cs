@@ -44,6 +44,21 @@ public static class ContentBlocks
     /// <summary>Returns the plain text of blocks in MCP's JSON format. Files without text and links are described in brackets.</summary>
     public static string ToText(IEnumerable<JsonElement> blocks) => ToText(blocks.Select(Read).OfType<ContentBlock>());
 
+    /// <summary>Compares a block with a value that may be its copy. Python writes a block's absent members as null in a result's data.</summary>
+    public static bool EqualsWithoutNulls(JsonElement a, JsonElement b)
+    {
+        if (a.ValueKind != JsonValueKind.Object || b.ValueKind != JsonValueKind.Object)
+        {
+            return a.ValueKind == b.ValueKind && JsonElement.DeepEquals(a, b);
+        }
+
+        var (left, right) = (GetMembers(a), GetMembers(b));
+        return left.Count == right.Count && left.All(member => EqualsWithoutNulls(member.First(), right[member.Key].FirstOrDefault()));
+
+        static ILookup<string, JsonElement> GetMembers(JsonElement value) =>
+            value.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null).ToLookup(member => member.Name, member => member.Value);
+    }
+
     /// <summary>Returns the plain text of blocks. Files without text and links are described in brackets.</summary>
     internal static string ToText(IEnumerable<ContentBlock> blocks) => string.Join('\n', blocks.Select(b => GetText(b) ?? $"[{Describe(b)}]"));
 

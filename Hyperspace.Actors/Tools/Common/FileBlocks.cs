@@ -115,7 +115,11 @@ public static class FileBlocks
 
         if (result.Structured is not null)
         {
-            parts.AddRange(TaskMessage.FromValue(result.Structured).Parts);
+            var files = result
+                .Blocks.Zip(parts, (block, part) => (block.Data, part.File))
+                .Where(stored => stored is { Data.IsEmpty: false, File: not null })
+                .ToLookup(stored => stored.Data.ToBase64(), stored => stored.File!);
+            parts.AddRange(TaskMessage.FromValue(FileCopies.ToReferences(result.Structured, files)).Parts);
         }
 
         // Empty metadata only kept a text block a part of its own.

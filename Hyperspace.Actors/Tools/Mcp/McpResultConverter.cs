@@ -37,7 +37,7 @@ internal static class McpResultConverter
 
         var isError = result.GetBooleanOrFalse("isError");
         var (data, blocks) = Unwrap(result.GetPropertyOrDefault("structuredContent"), [.. result.GetArrayOrEmpty("content")], isWrapped && !isError);
-        return ReadResult(data, blocks.Concat(linked), isError);
+        return ReadResult(data, FileCopies.OmitFromText([.. blocks, .. linked]), isError);
     }
 
     // MCP requires an object, so a server wraps any other value in one member, and repeats the value as blocks. Only one form is kept.
@@ -91,22 +91,7 @@ internal static class McpResultConverter
     }
 
     private static bool IsBlock(JsonElement item, JsonElement block) =>
-        item.ValueKind == JsonValueKind.String ? item.GetString() == block.GetStringOrNull("text") : EqualsWithoutNulls(item, block);
-
-    // Python writes a block's absent members as null in the data, and omits them in the content.
-    private static bool EqualsWithoutNulls(JsonElement a, JsonElement b)
-    {
-        if (a.ValueKind != JsonValueKind.Object || b.ValueKind != JsonValueKind.Object)
-        {
-            return a.ValueKind == b.ValueKind && JsonElement.DeepEquals(a, b);
-        }
-
-        var (left, right) = (GetMembers(a), GetMembers(b));
-        return left.Count == right.Count && left.All(member => EqualsWithoutNulls(member.First(), right[member.Key].FirstOrDefault()));
-
-        static ILookup<string, JsonElement> GetMembers(JsonElement value) =>
-            value.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null).ToLookup(member => member.Name, member => member.Value);
-    }
+        item.ValueKind == JsonValueKind.String ? item.GetString() == block.GetStringOrNull("text") : ContentBlocks.EqualsWithoutNulls(item, block);
 
     // A server writes a string as it is, and any other value as JSON. Other content is the author's own.
     private static bool AreGeneratedFrom(JsonElement value, List<JsonElement> blocks)

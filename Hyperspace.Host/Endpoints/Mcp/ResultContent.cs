@@ -37,9 +37,9 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
         }
 
         // The data is sent as text, because some clients hide all content blocks of a result that has structuredContent.
-        if (Data is { ValueKind: not JsonValueKind.Null } data && !IsRepeated(data))
+        if (Data is { ValueKind: not JsonValueKind.Null } data && !ListsBlocks(data) && FileCopies.Omit(data, Blocks) is var shown && !IsRepeated(shown))
         {
-            blocks.Add(CreateText(data.GetRawText()));
+            blocks.Add(CreateText(shown.GetRawText()));
         }
 
         return blocks;
@@ -74,6 +74,19 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
 
     private static bool HasAttachment(string json) =>
         TaskMessage.FromValue(json) is var message && (message.Files.Count > 0 || message.Parts.Any(part => part.Link is not null));
+
+    // Python's servers send each item of a list with a file as a block, and the whole list again as data.
+    private bool ListsBlocks(JsonElement data)
+    {
+        if (data.ValueKind != JsonValueKind.Array || data.GetArrayLength() != Blocks.Count || Blocks.All(block => GetString(block, "type") == "text"))
+        {
+            return false;
+        }
+
+        return data.EnumerateArray()
+            .Zip(Blocks, (item, block) => ContentBlocks.EqualsWithoutNulls(item, block) || (GetText(block) is { } text && Represents(text, item)))
+            .All(isShown => isShown);
+    }
 
     private bool IsCopy(JsonElement value)
     {

@@ -51,9 +51,10 @@ public sealed class PythonServerTests : RealTimeTest
                 await seller.CallAsync("bridge.registerMCPServer", server);
                 await AssertPlanAsync(buyer, $"{seller.Id}/{name}", agent);
                 await AssertModelReadsListOnceAsync(buyer, $"{seller.Id}/{name}.cities");
+                await AssertModelReadsImageOnceAsync(buyer, $"{seller.Id}/{name}");
             }
 
-            Assert.Equal(8 * Trading.Price, (decimal)(await seller.CallAsync("ledger.income", new { by = "buyer" }))[0]!["owed"]!);
+            Assert.Equal(16 * Trading.Price, (decimal)(await seller.CallAsync("ledger.income", new { by = "buyer" }))[0]!["owed"]!);
         }
         finally
         {
@@ -87,6 +88,37 @@ public sealed class PythonServerTests : RealTimeTest
 
     private static async Task AssertModelReadsListOnceAsync(TestPeer buyer, string tool)
     {
+        var content = await CallAsModelAsync(buyer, tool);
+        Assert.Equal(["""[{"name":"Oslo"},{"name":"Rome"}]""", "Cost: 0.001 USDC."], content.Cast<TextContentBlock>().Select(block => block.Text));
+    }
+
+    private static async Task AssertModelReadsImageOnceAsync(TestPeer buyer, string server)
+    {
+        const string PngInBase64 = "iVBORw0KGg";
+        var content = await CallAsModelAsync(buyer, $"{server}.chart");
+        var text = string.Concat(content.OfType<TextContentBlock>().Select(block => block.Text));
+        Assert.Single(content.OfType<ImageContentBlock>());
+        Assert.DoesNotContain(PngInBase64, text, StringComparison.Ordinal);
+        Assert.Equal(1, text.AsSpan().Count("peak"));
+
+        // A worker's model reads a step's output, and a later tool still receives the picture.
+        var chart = $$"""{"id": "chart", "tool": "{{server}}.chart", "input": {} }""";
+        var check = $$"""{"id": "check", "tool": "{{server}}.check", "input": {"picture": {"$from": "chart.0.data"}, "peak": {"$from": "chart.1.peak"} } }""";
+        var drawn = await RunAsync(chart);
+        Assert.DoesNotContain(PngInBase64, $"{drawn["output"]} {drawn["text"]}", StringComparison.Ordinal);
+        Assert.Single(drawn["blocks"]!.AsArray(), block => block!.ToJsonString().Contains(PngInBase64, StringComparison.Ordinal));
+        Assert.Equal("True 42", (string?)(await RunAsync($"{chart}, {check}"))["output"]);
+
+        async Task<JsonNode> RunAsync(string steps)
+        {
+            var task = await buyer.CallAsync("recursive.run", JsonNode.Parse($$"""{"task": "Draw.", "budget": 0.1, "plan": {"steps": [{{steps}}]} }"""));
+            Assert.True((string?)task["status"] == "completed", task.ToJsonString());
+            return task;
+        }
+    }
+
+    private static async Task<IList<ContentBlock>> CallAsModelAsync(TestPeer buyer, string tool)
+    {
         var headers = new Dictionary<string, string>
         {
             ["Authorization"] = $"Bearer {PeerLocation.Read(buyer.DataDirectory)!.Token}",
@@ -97,6 +129,6 @@ public sealed class PythonServerTests : RealTimeTest
         await buyer.DiscoverAsync(tool);
         await client.CallToolAsync("find_tools", new Dictionary<string, object?> { ["task"] = tool.Split('/')[1] });
         var result = await client.CallToolAsync("call_tool", new Dictionary<string, object?> { ["tool"] = tool, ["arguments"] = new JsonObject() });
-        Assert.Equal(["""[{"name":"Oslo"},{"name":"Rome"}]""", "Cost: 0.001 USDC."], result.Content.Cast<TextContentBlock>().Select(block => block.Text));
+        return result.Content;
     }
 }

@@ -1,11 +1,13 @@
 """Serves the same tools with FastMCP and the official MCP SDK, and an agent with fasta2a. Prints their URLs, and stops when its input ends."""
 
 import asyncio
+import base64
 import json
 import socket
 import sys
 from contextlib import asynccontextmanager
 from datetime import datetime
+from typing import Any
 
 import fastmcp
 import uvicorn
@@ -13,6 +15,7 @@ from fasta2a import FastA2A, Worker
 from fasta2a.broker import InMemoryBroker
 from fasta2a.storage import InMemoryStorage
 from mcp.server import FastMCP
+from mcp.types import ImageContent
 from pydantic import BaseModel
 
 
@@ -35,8 +38,21 @@ def book(at: datetime) -> str:
     return f"Booked {at:%H:%M}"
 
 
+PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(256))
+
+
+def chart() -> list[Any]:
+    """Returns a picture and its data."""
+    return [ImageContent(type="image", data=base64.b64encode(PICTURE).decode(), mimeType="image/png"), {"peak": 42}]
+
+
+def check(picture: str, peak: int) -> str:
+    """Checks the result of chart."""
+    return f"{base64.b64decode(picture) == PICTURE} {peak}"
+
+
 def with_tools(server):
-    for function in (cities, next_slot, book):
+    for function in (cities, next_slot, book, chart, check):
         server.tool()(function)
     return server
 
