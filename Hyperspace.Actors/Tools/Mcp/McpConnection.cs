@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
+using ModelContextProtocol;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
@@ -25,6 +26,7 @@ internal sealed class McpConnection : IAsyncDisposable
 
     private const string FirstStatelessVersion = "2026-07-28";
 
+    private static readonly Implementation ClientInfo = new() { Name = "hyperspace", Version = "0.1.0" };
     private static readonly TimeSpan LinksTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AbandonedResponseTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(1);
@@ -33,6 +35,7 @@ internal sealed class McpConnection : IAsyncDisposable
     private readonly McpProcess? _process;
     private readonly Action<Exception> _onCancelFailed;
     private readonly McpToolCache _tools;
+    private readonly McpToolSubscription _subscription;
     private readonly CancellationTokenSource _closing = new();
     private readonly McpProgressListeners _progress = new();
     private McpClient _client = null!;
@@ -45,6 +48,7 @@ internal sealed class McpConnection : IAsyncDisposable
         _process = process;
         _onCancelFailed = onCancelFailed;
         _tools = new McpToolCache(ListToolsAsync, time);
+        _subscription = new McpToolSubscription(_tools, time);
     }
 
     /// <summary>The name that the server reports.</summary>
@@ -76,7 +80,7 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <param name="onCancelFailed">Invoked if the cancellation of a request fails unexpectedly.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <exception cref="IOException">The server is unreachable.</exception>
-    /// <exception cref="ModelContextProtocol.McpException">The server violated the MCP protocol.</exception>
+    /// <exception cref="McpException">The server violated the MCP protocol.</exception>
     public static async Task<McpConnection> OpenAsync(
         IClientTransport transport,
         McpProcess? process,
@@ -95,7 +99,7 @@ internal sealed class McpConnection : IAsyncDisposable
             connection.ServerName = connection.GetServerName();
             connection.HasSession = isSessionImplicit || connection._client.SessionId is not null;
             await connection.RelistAsync(cancellationToken).ConfigureAwait(false);
-            connection._watchTask = connection._tools.WatchAsync(onToolsListed, connection._closing.Token);
+            connection._watchTask = Task.WhenAll(connection._tools.WatchAsync(onToolsListed, connection._closing.Token), connection.SubscribeAsync());
             return connection;
         }
         catch
@@ -215,7 +219,7 @@ internal sealed class McpConnection : IAsyncDisposable
     private McpClientOptions CreateClientOptions() =>
         new()
         {
-            ClientInfo = new Implementation { Name = "hyperspace", Version = "0.1.0" },
+            ClientInfo = ClientInfo,
 
             // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
             InitializationTimeout = McpServerSpec.StartupTimeout,
@@ -225,6 +229,7 @@ internal sealed class McpConnection : IAsyncDisposable
                 NotificationHandlers =
                 [
                     new(NotificationMethods.ToolListChangedNotification, OnListChanged),
+                    new(NotificationMethods.SubscriptionsAcknowledgedNotification, _subscription.OnAcknowledged),
                     new(NotificationMethods.ProgressNotification, _progress.OnNotification),
                 ],
             },
@@ -300,6 +305,28 @@ internal sealed class McpConnection : IAsyncDisposable
             Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The call timed out or was canceled." },
         };
         return _client.SendMessageAsync(notification, CancellationToken.None);
+    }
+
+    // An older revision needs a session for notifications. An HTTP server that accepted initialize without one may support the newer revision too.
+    private Task SubscribeAsync()
+    {
+        var needsSubscription = _client.ServerCapabilities.Tools?.ListChanged == true && (IsStateless || !HasSession);
+        return needsSubscription ? _subscription.RunAsync(ListenAsync, _closing.Token) : Task.CompletedTask;
+    }
+
+    private Task<JsonElement> ListenAsync(JsonObject parameters)
+    {
+        if (!IsStateless)
+        {
+            parameters["_meta"] = new JsonObject
+            {
+                [MetaKeys.ProtocolVersion] = FirstStatelessVersion,
+                [MetaKeys.ClientInfo] = JsonSerializer.SerializeToNode(ClientInfo, McpJsonUtilities.DefaultOptions),
+                [MetaKeys.ClientCapabilities] = new JsonObject(),
+            };
+        }
+
+        return RequestAsync(RequestMethods.SubscriptionsListen, parameters, _closing.Token);
     }
 
     private ValueTask OnListChanged(JsonRpcNotification notification, CancellationToken cancellationToken)

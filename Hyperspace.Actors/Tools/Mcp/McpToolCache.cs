@@ -20,6 +20,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
     private DateTimeOffset _listedAt;
     private DateTimeOffset _failedAt;
     private volatile bool _listChanged;
+    private volatile bool _isExpired;
 
     /// <summary>The most recent list. Available once <see cref="RelistAsync"/> has succeeded.</summary>
     public McpToolList Current => _current ?? throw new InvalidOperationException("The tools have not been listed yet.");
@@ -28,6 +29,13 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
     public void Invalidate()
     {
         _listChanged = true;
+        _changes.Writer.TryWrite(true);
+    }
+
+    /// <summary>Records that a change may have been missed. Unlike after a reported change, the list stays in use if it cannot be fetched.</summary>
+    public void Expire()
+    {
+        _isExpired = true;
         _changes.Writer.TryWrite(true);
     }
 
@@ -101,7 +109,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
         }
     }
 
-    private bool IsStale() => _listChanged || time.GetUtcNow() - _listedAt > Lifetime;
+    private bool IsStale() => _listChanged || _isExpired || time.GetUtcNow() - _listedAt > Lifetime;
 
     private async Task TryListAsync(CancellationToken cancellationToken)
     {
@@ -120,6 +128,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
     {
         // The flag is cleared first, so that a change during the fetch causes another fetch.
         var hadPendingChange = Interlocked.Exchange(ref _listChanged, false);
+        _isExpired = false;
         try
         {
             var list = await fetch(cancellationToken).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -18,11 +19,22 @@ internal sealed record McpToolList(IReadOnlyDictionary<string, McpTool> Tools, s
     {
         var tools = new Dictionary<string, McpTool>(StringComparer.Ordinal);
         var cursors = new HashSet<string>(StringComparer.Ordinal);
-        var parameters = new JsonObject();
+        string? cursor = null;
         var length = 0L;
         for (var page = 0; page < MaxPages; page++)
         {
-            var response = await requestPage(parameters).ConfigureAwait(false);
+            JsonElement response;
+            try
+            {
+                response = await requestPage(cursor is null ? [] : new JsonObject { ["cursor"] = cursor }).ConfigureAwait(false);
+            }
+            catch (McpProtocolException e) when (cursor is "")
+            {
+                // An empty cursor is valid, but some servers send it on their last page, and then reject it or start over.
+                return new McpToolList(tools, e.ErrorCode == McpErrorCode.InvalidParams ? null : Warn("failed on its empty tools/list cursor", tools.Count));
+            }
+
+            var knownCount = tools.Count;
             foreach (var tool in McpTool.ParseList(response))
             {
                 length += tool.Description.Length + tool.InputSchema.Length;
@@ -34,8 +46,9 @@ internal sealed record McpToolList(IReadOnlyDictionary<string, McpTool> Tools, s
                 throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
             }
 
-            var cursor = GetNextCursor(response);
-            if (string.IsNullOrEmpty(cursor))
+            var hasStartedOver = cursor is "" && tools.Count == knownCount;
+            cursor = GetNextCursor(response);
+            if (cursor is null)
             {
                 return new McpToolList(tools);
             }
@@ -43,10 +56,8 @@ internal sealed record McpToolList(IReadOnlyDictionary<string, McpTool> Tools, s
             // Some servers repeat the cursor on their last page. Following it would return the same tools forever.
             if (!cursors.Add(cursor))
             {
-                return new McpToolList(tools, DescribeRepeatedCursor(tools.Count));
+                return new McpToolList(tools, hasStartedOver ? null : Warn("repeated a tools/list cursor", tools.Count));
             }
-
-            parameters = new JsonObject { ["cursor"] = cursor };
         }
 
         throw new IOException($"The server's tool list exceeds {MaxPages} pages.");
@@ -59,7 +70,7 @@ internal sealed record McpToolList(IReadOnlyDictionary<string, McpTool> Tools, s
     private static string? GetNextCursor(JsonElement response) =>
         response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
 
-    private static string DescribeRepeatedCursor(int toolCount) =>
-        $"The MCP server repeated a tools/list cursor after {toolCount} tools, so its tool list may be incomplete. "
+    private static string Warn(string fault, int toolCount) =>
+        $"The MCP server {fault} after {toolCount} tools, so its tool list may be incomplete. "
         + "If tools are missing, update the server and register it again.";
 }
