@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
@@ -46,6 +47,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         _catalog = catalog;
         _servers = servers;
         Receive<ToolCommands.RegisterMcpServer>(Register);
+        Receive<ToolCommands.PrepareMcpLogin>(PrepareLogin);
         Receive<ToolCommands.StoreMcpLogin>(StoreLogin);
         Receive<Connected>(OnConnected);
         Receive<McpConnectorCommands.Retain>(Retain);
@@ -210,6 +212,19 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             },
             replyTo
         );
+    }
+
+    private void PrepareLogin(ToolCommands.PrepareMcpLogin command)
+    {
+        var server = Uri.TryCreate(command.Url, UriKind.Absolute, out var parsed) ? parsed : null;
+        if (McpLoginStore.ValidateUrl(server) is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        var challenge = _servers.Logins!.GetChallenge(server!);
+        Sender.Tell(new McpLoginPrepared(challenge.Scopes, challenge.ResourceMetadata?.AbsoluteUri));
     }
 
     private void StoreLogin(ToolCommands.StoreMcpLogin command)

@@ -72,6 +72,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         Command<ModelCommands.List>(_ => Sender.Tell(ListModels(_state, _state.Models.Keys)));
 
         Command<ToolCommands.RegisterMcpServer>(command => RequireFullProfile(() => _connector.Forward(command)));
+        Command<ToolCommands.PrepareMcpLogin>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<ToolCommands.StoreMcpLogin>(command => RequireFullProfile(() => _connector.Forward(command)));
         Command<AttachMcpServer>(Attach);
         Command<McpToolsListed>(SyncMcpTools);

@@ -407,6 +407,16 @@ public sealed record BridgeRegisterMcpServer(
     [MaxLength(64), MaxItemLength(260)] IReadOnlyList<string>? AllowHosts = null
 ) : IRequest<BridgedTools>;
 
+/// <summary>Returns the settings that the next OAuth login for a remote MCP server needs. 'hyperspace tools login' calls this method first.</summary>
+/// <param name="Url">The server's URL: https://, or http:// on this machine.</param>
+[Method("bridge.prepareMCPLogin", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record BridgePrepareMcpLogin([MaxLength(2048)] string Url) : IRequest<PreparedLogin>;
+
+/// <summary>The settings of the next OAuth login for a remote MCP server.</summary>
+/// <param name="Scopes">The scopes of the current login, and those that the server has demanded since.</param>
+/// <param name="ResourceMetadata">The URL of the resource metadata that the server named when it rejected a request, or null.</param>
+public sealed record PreparedLogin(IReadOnlyList<string> Scopes, string? ResourceMetadata);
+
 /// <summary>
 /// Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes the tokens and never displays
 /// them. 'hyperspace tools login' obtains a login and calls this method.
@@ -414,7 +424,7 @@ public sealed record BridgeRegisterMcpServer(
 /// <param name="Url">The server's URL: https://, or http:// on this machine.</param>
 /// <param name="Login">
 /// An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer.
-/// The fields expiresIn, clientSecret and tokenEndpointAuthMethod are optional.
+/// The fields expiresIn, scope, clientSecret and tokenEndpointAuthMethod are optional.
 /// </param>
 [Method("bridge.storeMCPLogin", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record BridgeStoreMcpLogin([MaxLength(2048)] string Url, [JsonObject, MaxLength(64 * 1024)] JsonElement Login) : IRequest<StoredLogin>;

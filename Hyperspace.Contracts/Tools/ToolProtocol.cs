@@ -225,6 +225,14 @@ public static class ToolCommands
         public override string ToString() => nameof(StoreMcpLogin);
     }
 
+    /// <summary>Requests the settings of an MCP server's next login. Replies with <see cref="McpLoginPrepared"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="Url">The server's URL.</param>
+    public sealed record PrepareMcpLogin(string Url)
+    {
+        /// <summary>Returns only the command's name, because a URL can contain a key.</summary>
+        public override string ToString() => nameof(PrepareMcpLogin);
+    }
+
     /// <summary>
     /// Registers and persists an A2A agent as a tool of this peer. The agent card is published to other peers unmodified. Replies with
     /// <see cref="AgentAnnounced"/> or a <see cref="Refusal"/>.
@@ -460,6 +468,11 @@ public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnl
     /// <summary>A warning that the server runs without a sandbox, or null.</summary>
     public string? SandboxWarning { get; init; }
 }
+
+/// <summary>The settings of the next OAuth login for a remote MCP server.</summary>
+/// <param name="Scopes">The scopes of the current login, and those that the server has demanded since.</param>
+/// <param name="ResourceMetadata">The URL of the resource metadata that the server named, or null.</param>
+public sealed record McpLoginPrepared(IReadOnlyList<string> Scopes, string? ResourceMetadata);
 
 /// <summary>Confirms that an OAuth login was stored.</summary>
 /// <param name="Servers">The names of the registered servers that use the login.</param>

@@ -111,6 +111,9 @@ internal static class ToolLimits
     /// <summary>The maximum number of stored OAuth logins for remote MCP servers.</summary>
     public const int MaxMcpLogins = 256;
 
+    /// <summary>The maximum number of scopes that an OAuth login for a remote MCP server carries over to the next login.</summary>
+    public const int MaxMcpScopes = 256;
+
     /// <summary>The minimum time between two progress reports of a call. A newer report replaces one that is still waiting.</summary>
     public static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(100);
 

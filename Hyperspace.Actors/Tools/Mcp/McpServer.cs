@@ -44,6 +44,7 @@ internal sealed class McpServer(
     private McpServerHandshake? _handshake;
     private Task _opening = Task.CompletedTask;
     private string _lastError = "";
+    private string _lastRejection = "";
     private bool _requiresCredentials;
     private int _failures;
     private DateTimeOffset _retryAt;
@@ -53,6 +54,9 @@ internal sealed class McpServer(
 
     /// <summary>The OAuth login of an HTTP server, or null if it has none.</summary>
     public McpLogin? Login => login;
+
+    /// <summary>Receives the challenges with which an HTTP server rejects requests.</summary>
+    public Action<McpChallenge> OnChallenge { get; init; } = _ => { };
 
     /// <summary>The reason why a stdio server runs without a sandbox. Null if the server is sandboxed or the user disabled the sandbox.</summary>
     public string? MissingSandboxReason => spec is { Command: not null, Sandbox: not { IsDisabled: true } } ? Bubblewrap.UnavailableReason : null;
@@ -135,7 +139,7 @@ internal sealed class McpServer(
 
                 var broken = _connection;
                 _connection = null;
-                _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed, OnCancelFailed);
+                _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed, OnCancelFailed, OnChallenge);
                 _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
                 _opening.OnFailure(e => warn($"Failed to start the MCP server {spec.Label}: {Redact(e.Message)}"));
             }
@@ -189,6 +193,18 @@ internal sealed class McpServer(
                 : McpServerHandshake.DescribeFailure(e, login);
             return new McpServerStatus(name, Redact(reason), McpServerHandshake.IsAuthenticationFailure(e)) { LoginCommand = login?.Command };
         }
+    }
+
+    /// <summary>Returns the refusal for a call whose credentials the server rejected, and logs it, because a buyer does not receive its reason.</summary>
+    public Refusal RefuseRejectedCall(Exception rejection)
+    {
+        var reason = Redact(McpServerHandshake.DescribeFailure(rejection, login, McpLoginStore.GetResource(spec.Endpoint!)));
+        if (Interlocked.Exchange(ref _lastRejection, reason) != reason)
+        {
+            warn($"MCP server {spec.Label} rejected a call: {reason}");
+        }
+
+        return new Refusal(ErrorCodes.LoginRequired, reason);
     }
 
     /// <summary>Closes a failed connection. Does nothing if a new connection has already replaced it.</summary>

@@ -18,7 +18,8 @@ internal sealed class McpServerHandshake(
     McpLogin? login,
     TimeProvider time,
     Action<IReadOnlyCollection<McpTool>> onToolsListed,
-    Action<Exception> onCancelFailed
+    Action<Exception> onCancelFailed,
+    Action<McpChallenge> onChallenge
 )
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
@@ -99,7 +100,7 @@ internal sealed class McpServerHandshake(
             AdditionalHeaders = spec.Headers.ToDictionary(),
             OAuth = login?.CreateOptions(),
         };
-        var handler = McpMessageStream.WrapResponses(CreateHttpHandler(spec.Endpoint!));
+        var handler = new McpChallengeHandler(onChallenge, McpMessageStream.WrapResponses(CreateHttpHandler(spec.Endpoint!)));
         var http = new HttpClient(login?.CreateHandler(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
         return await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken).ConfigureAwait(false);
     }
@@ -145,14 +146,16 @@ internal sealed class McpServerHandshake(
     }
 
     /// <summary>Returns a description of a failure for the operator.</summary>
-    public static string DescribeFailure(Exception failure, McpLogin? login) =>
+    public static string DescribeFailure(Exception failure, McpLogin? login, string url = "URL") =>
         failure switch
         {
             HttpRequestException { StatusCode: >= HttpStatusCode.MovedPermanently and <= HttpStatusCode.PermanentRedirect } redirect =>
                 $"The server redirected the request (HTTP {(int)redirect.StatusCode}). Only same-origin 307 and 308 are followed. Use the final URL.",
+            InsufficientScopeException when login is not null => $"{failure.Message} Run '{login.Command}' to grant it.",
+            InsufficientScopeException => $"{failure.Message} Pass a token that has it in headers, or run 'hyperspace tools login {url}'.",
             _ when !IsAuthenticationFailure(failure) => failure.Message,
             _ when login is not null => $"The login has expired or was revoked. Run '{login.Command}'.",
-            _ => "The server requires valid credentials. For OAuth, run 'hyperspace tools login URL'. "
+            _ => $"The server requires valid credentials. For OAuth, run 'hyperspace tools login {url}'. "
                 + "Otherwise, pass them in headers, such as {\"Authorization\":\"Bearer …\"}.",
         };
 

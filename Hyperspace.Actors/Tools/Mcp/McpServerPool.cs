@@ -56,7 +56,10 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
             // The old instance retires only once new calls find its replacement.
             var retirement = new TaskCompletionSource<Task>();
             var previous = retirement.Task.Unwrap();
-            _servers[key] = new McpServer(spec, sandbox, login, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
+            _servers[key] = new McpServer(spec, sandbox, login, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork)
+            {
+                OnChallenge = challenge => Logins?.AddChallenge(spec.Endpoint!, challenge),
+            };
             _buyers?.Retire(key);
             retirement.SetResult(known?.RetireAsync() ?? Task.CompletedTask);
         }
@@ -208,6 +211,6 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         }
 
         var spec = owners.Spec with { Buyer = buyer };
-        return new McpServer(spec, sandbox, owners.Login, time, previous, _ => { }, warn ?? (_ => { }), beginWork: null);
+        return new McpServer(spec, sandbox, owners.Login, time, previous, _ => { }, warn ?? (_ => { }), beginWork: null) { OnChallenge = owners.OnChallenge };
     }
 }

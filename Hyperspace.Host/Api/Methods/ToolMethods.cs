@@ -98,6 +98,13 @@ internal sealed class ToolMethods(
             ApiMethod.Create((Dto.ToolRecover request, CancellationToken ct) => RecoverAsync(request, ct)),
             ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, ct)),
             ApiMethod.Create(
+                async (Dto.BridgePrepareMcpLogin request, CancellationToken ct) =>
+                {
+                    var login = await actors.AskAsync<ActorKeys.Tools, McpLoginPrepared>(new ToolCommands.PrepareMcpLogin(request.Url), cancellationToken: ct);
+                    return new Dto.PreparedLogin(login.Scopes, login.ResourceMetadata);
+                }
+            ),
+            ApiMethod.Create(
                 async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
                 {
                     var store = new ToolCommands.StoreMcpLogin(request.Url, request.Login.GetRawText());

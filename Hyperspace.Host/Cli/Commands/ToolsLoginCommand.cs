@@ -31,10 +31,14 @@ internal static class ToolsLoginCommand
         {
             Description = "The port of the redirect URI, http://127.0.0.1:PORT/callback (default: any free port).",
         };
-        var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
-        return new Command("login", "Log in to a remote MCP server that uses OAuth.") { url, clientId, clientSecret, port, noOpen }.Runs(async cli =>
+        var scope = new Option<string?>("--scope")
         {
-            var settings = new LoginSettings(cli.Get(clientId), cli.Get(clientSecret), cli.Get(port));
+            Description = "Request exactly these scopes, separated by spaces (default: those of the current login, and those that the server demands).",
+        };
+        var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
+        return new Command("login", "Log in to a remote MCP server that uses OAuth.") { url, clientId, clientSecret, port, scope, noOpen }.Runs(async cli =>
+        {
+            var settings = new LoginSettings(cli.Get(clientId), cli.Get(clientSecret), cli.Get(port), cli.Get(scope));
             if (settings is { ClientId: null, ClientSecret: not null })
             {
                 throw CommandException.Usage("--client-secret requires --client-id.");
@@ -73,6 +77,7 @@ internal static class ToolsLoginCommand
             throw CommandException.Usage("Invalid server URL: expected https://….");
         }
 
+        var (scopes, resourceMetadata) = await client.CallAsync(new BridgePrepareMcpLogin(url), cancellationToken);
         using var deadline = new TimedCancellation(Timeout, RealTime.Clock, cancellationToken);
         var redirected = new TaskCompletionSource<AuthorizationResult?>(TaskCreationOptions.RunContinuationsAsynchronously);
         string? state = null;
@@ -89,6 +94,7 @@ internal static class ToolsLoginCommand
                 RedirectUri = new Uri($"{listener.Urls.Single()}/callback"),
                 ClientId = settings.ClientId,
                 ClientSecret = settings.ClientSecret,
+                ScopeSelector = settings.Scope is { } exact ? _ => exact.Split(' ', StringSplitOptions.RemoveEmptyEntries) : null,
                 DynamicClientRegistration = new DynamicClientRegistrationOptions { ClientName = "Hyperspace" },
                 AuthorizationCallbackHandler = (context, token) =>
                 {
@@ -97,7 +103,7 @@ internal static class ToolsLoginCommand
                     return redirected.Task.WaitAsync(token);
                 },
             };
-            var login = StrictJson.ParseNode(await McpAuthorization.LogInAsync(server, options, deadline.Token));
+            var login = StrictJson.ParseNode(await McpAuthorization.LogInAsync(server, new(scopes, resourceMetadata), options, deadline.Token));
             return await client.CallAsync(new BridgeStoreMcpLogin(url, Values.ToElement(login)), cancellationToken);
         }
         catch (IOException e)
@@ -147,5 +153,6 @@ internal static class ToolsLoginCommand
     /// <param name="ClientId">The ID of a registered client, or null to register one.</param>
     /// <param name="ClientSecret">The registered client's secret, or null if it has none.</param>
     /// <param name="Port">The port of the redirect URI, or 0 for any free port.</param>
-    internal sealed record LoginSettings(string? ClientId = null, string? ClientSecret = null, int Port = 0);
+    /// <param name="Scope">The scopes to request, separated by spaces, or null for those that the server needs.</param>
+    internal sealed record LoginSettings(string? ClientId = null, string? ClientSecret = null, int Port = 0, string? Scope = null);
 }

@@ -147,7 +147,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
 
     [ThoroughTheory]
     [InlineData("mcp", "access_denied")]
-    [InlineData("open", "did not request a login")]
+    [InlineData("open", "access_denied")]
     public async Task Failed_login_reports_its_cause(string path, string cause)
     {
         await ExpireAsync("deny");

@@ -43,6 +43,7 @@ public sealed partial class DisclosureTests : RealTimeTest
     private static readonly string[] RejectedMethods =
     [
         "bridge.agentCard",
+        "bridge.prepareMCPLogin",
         "bridge.registerMCPServer",
         "bridge.settleMPP",
         "bridge.storeMCPLogin",

@@ -48,6 +48,8 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
 
     public ValueTask StoreTokensAsync(TokenContainer tokens, CancellationToken cancellationToken)
     {
+        // The next login requests these scopes again, and a refresh response may omit them.
+        tokens.Scope = _tokens.Scope ?? tokens.Scope;
         _previous = _tokens;
         _tokens = tokens;
         save();

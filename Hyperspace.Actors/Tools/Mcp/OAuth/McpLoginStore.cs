@@ -20,6 +20,9 @@ internal sealed class McpLoginStore
     private readonly SmallFiles _files;
     private readonly Action<string> _warn;
 
+    // The challenges since each server's last login, oldest first. After a restart, the next rejected call supplies them again.
+    private readonly OrderedDictionary<string, McpChallenge> _challenges = [];
+
     /// <summary>Loads the logins.</summary>
     /// <param name="dataDirectory">The peer's data directory.</param>
     /// <param name="warn">Receives a warning if the file cannot be read or written.</param>
@@ -51,6 +54,33 @@ internal sealed class McpLoginStore
         }
     }
 
+    /// <summary>Records a server's challenge for its next login.</summary>
+    public void AddChallenge(Uri server, McpChallenge challenge)
+    {
+        lock (_gate)
+        {
+            var resource = GetResource(server);
+            _challenges.Remove(resource, out var earlier);
+            if (_challenges.Count >= ToolLimits.MaxMcpLogins)
+            {
+                _challenges.RemoveAt(0);
+            }
+
+            var scopes = McpChallenge.ParseScopes([.. earlier?.Scopes ?? [], .. challenge.Scopes]);
+            _challenges[resource] = new McpChallenge(scopes, challenge.ResourceMetadata ?? earlier?.ResourceMetadata);
+        }
+    }
+
+    /// <summary>Returns the challenge that a server's next login must answer: the current login's scopes, and those demanded since.</summary>
+    public McpChallenge GetChallenge(Uri server)
+    {
+        lock (_gate)
+        {
+            var demanded = _challenges.GetValueOrDefault(GetResource(server));
+            return new McpChallenge(McpChallenge.ParseScopes([Find(server)?.Tokens.Scope, .. demanded?.Scopes ?? []]), demanded?.ResourceMetadata);
+        }
+    }
+
     /// <summary>Stores a login, replacing any earlier login for the server. Returns a refusal, or null on success.</summary>
     /// <param name="server">The server's URL.</param>
     /// <param name="login">The SDK's token container, as JSON.</param>
@@ -76,6 +106,7 @@ internal sealed class McpLoginStore
             }
 
             Logins[resource] = added;
+            _challenges.Remove(resource);
             return null;
         }
     }
@@ -85,6 +116,7 @@ internal sealed class McpLoginStore
     {
         lock (_gate)
         {
+            _challenges.Remove(GetResource(server));
             if (Logins.Remove(GetResource(server)))
             {
                 TrySave(Logins);
