@@ -6,6 +6,7 @@ using System.Text.Json.Serialization;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -196,10 +197,14 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             {
                 return ToolRunResult.Failure(ErrorCodes.ToolFailed, GetErrorMessage(e));
             }
+            catch (InsufficientScopeException e)
+            {
+                return RequireLogin(e, server, request.Buyer);
+            }
             catch (HttpRequestException e) when (server.Login is not null && e.StatusCode == HttpStatusCode.Unauthorized)
             {
                 await (servers.Find(request.Config.Server) ?? server).DropIfBrokenAsync().ConfigureAwait(false);
-                return ToFailure(ForCaller(new Refusal(ErrorCodes.LoginRequired, McpServerHandshake.DescribeFailure(e, server.Login)), request.Buyer));
+                return RequireLogin(e, server, request.Buyer);
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
@@ -219,6 +224,11 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
                     continue;
                 }
 
+                if (e is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized })
+                {
+                    return RequireLogin(e, server, request.Buyer);
+                }
+
                 return ToolRunResult.Failure(
                     ErrorCodes.BridgeFailed,
                     $"The connection to the MCP server failed, so it is unknown whether the tool ran: {FailureReasons.Describe(e)}"
@@ -228,6 +238,9 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     }
 
     private static ToolRunResult ToFailure(Refusal refusal) => ToolRunResult.Failure(refusal.Code, refusal.Message);
+
+    private static ToolRunResult RequireLogin(Exception rejection, McpServer server, McpBuyer? buyer) =>
+        ToFailure(ForCaller(server.RefuseRejectedCall(rejection), buyer));
 
     // Omits the server's own error output, because a result can reach other peers. Only the owner can renew a login.
     private static Refusal ForCaller(Refusal refusal, McpBuyer? buyer) =>
