@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -71,6 +73,18 @@ internal sealed class MemoryHttp
         }
     }
 
+    // Kestrel rents 0 bytes for a body that is written before its headers, and expects a block, as its own pool returns.
+    private sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFeature
+    {
+        public override int MaxBufferSize => 4096;
+
+        public MemoryPool<byte> MemoryPool => this;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Shared.Rent(Math.Max(minBufferSize, MaxBufferSize));
+
+        protected override void Dispose(bool disposing) { }
+    }
+
     private sealed class Connection : DefaultConnectionContext, IDuplexPipe
     {
         private readonly Link.End _stream;
@@ -80,6 +94,7 @@ internal sealed class MemoryHttp
             (_stream, Input, Output) = (stream, PipeReader.Create(stream), PipeWriter.Create(stream));
             (Transport, ConnectionClosed) = (this, stream.Other.Closed);
             LocalEndPoint = RemoteEndPoint = new IPEndPoint(IPAddress.Loopback, port);
+            Features.Set<IMemoryPoolFeature>(new BlockPool());
         }
 
         public PipeReader Input { get; }
