@@ -13,11 +13,11 @@ using static Hyperspace.Tests.Learning.TriageDesk;
 
 namespace Hyperspace.Tests.Inference;
 
-/// <summary>Runs every user of the peer's model client against each row of <see cref="QuirkyProvider"/>.</summary>
+/// <summary>Runs every user of the peer's model client against each row of <see cref="ContractProvider"/>.</summary>
 public static class ModelClientContractTests
 {
     /// <summary>Sells the provider's model to a circle, or to nobody, and returns a peer that plans and reflects with it.</summary>
-    internal static async Task<TestPeer> StartWithMeshModelAsync(TestNetwork network, QuirkyProvider provider, bool isOwn = true, bool reflects = true)
+    internal static async Task<TestPeer> StartWithMeshModelAsync(TestNetwork network, ContractProvider provider, bool isOwn = true, bool reflects = true)
     {
         var model = new MeshModel("m");
         var user = await network.StartAsync("user", options =>
@@ -30,7 +30,7 @@ public static class ModelClientContractTests
         await network.CreateCircleAsync([.. new[] { user, seller }.Distinct()]);
         var url = new Uri((await network.StartSiteAsync(provider.Map)).Urls.First() + "/v1/");
         var price = new ModelPrice(1_000, 1_000, 1_000);
-        var sold = new SoldModel(new("m", price, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, QuirkyProvider.Key), 64);
+        var sold = new SoldModel(new("m", price, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, ContractProvider.Key), 64);
         await seller.AskModelsAsync(new AddModels(new(url, [], price, new(Audience.Public)), [sold]));
         await network.PollAsync(() => user.Get<IInference>().ListAsync(ProjectScope.Unrestricted, default), models => models.Count == 1);
         return user;
@@ -60,12 +60,12 @@ public static class ModelClientContractTests
         private static readonly PracticeTask Case = new("Question 1 about cards.", "{}", "general");
 
         [Theory]
-        [MemberData(nameof(QuirkyProvider.QuirkRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
         public async Task Quirk_changes_no_result(string quirk)
         {
-            var provider = new QuirkyProvider(TimeProvider.System, quirk);
+            var provider = new ContractProvider(TimeProvider.System, quirk);
             var (peer, url) = await StartAsync(provider);
-            using var model = await PracticeModel.SelectAsync(url, name: null, QuirkyProvider.Key, HangGuard.Timeout, default);
+            using var model = await PracticeModel.SelectAsync(url, name: null, ContractProvider.Key, HangGuard.Timeout, default);
 
             await provider.Desk.WorkAsync(peer, 1, topic: "fees");
             await PlanAsync(peer);
@@ -74,12 +74,12 @@ public static class ModelClientContractTests
         }
 
         [Theory]
-        [MemberData(nameof(QuirkyProvider.FaultRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
         public async Task Fault_is_explained_and_never_scored(string fault)
         {
-            var provider = new QuirkyProvider(TimeProvider.System, fault);
+            var provider = new ContractProvider(TimeProvider.System, fault);
             var (peer, url) = await StartAsync(provider);
-            using var model = await PracticeModel.SelectAsync(url, "m", QuirkyProvider.Key, HangGuard.Timeout, default);
+            using var model = await PracticeModel.SelectAsync(url, "m", ContractProvider.Key, HangGuard.Timeout, default);
 
             try
             {
@@ -98,10 +98,10 @@ public static class ModelClientContractTests
             provider.AssertExplains(await AwaitFaultAsync(peer));
         }
 
-        private async Task<(TestPeer Peer, Uri Url)> StartAsync(QuirkyProvider provider)
+        private async Task<(TestPeer Peer, Uri Url)> StartAsync(ContractProvider provider)
         {
             var url = new Uri((await Network.StartSiteAsync(provider.Map)).Urls.First() + "/v1");
-            var model = new ModelEndpoint(ModelWire.OpenAI, url, "m", QuirkyProvider.Key);
+            var model = new ModelEndpoint(ModelWire.OpenAI, url, "m", ContractProvider.Key);
             var peer = await Network.StartAsync("user", options =>
                 options with
                 {
@@ -117,10 +117,10 @@ public static class ModelClientContractTests
     public sealed class OnMesh : VirtualTimeTest
     {
         [Theory]
-        [MemberData(nameof(QuirkyProvider.QuirkRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
         public async Task Quirk_of_a_members_model_changes_no_result(string quirk)
         {
-            var provider = new QuirkyProvider(Network.Time, quirk);
+            var provider = new ContractProvider(Network.Time, quirk);
             var peer = await StartWithMeshModelAsync(Network, provider, isOwn: false);
 
             await PlanAsync(peer);
@@ -129,10 +129,10 @@ public static class ModelClientContractTests
         }
 
         [Theory]
-        [MemberData(nameof(QuirkyProvider.FaultRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
         public async Task Fault_of_an_own_model_is_explained(string fault)
         {
-            var provider = new QuirkyProvider(Network.Time, fault);
+            var provider = new ContractProvider(Network.Time, fault);
             var peer = await StartWithMeshModelAsync(Network, provider);
 
             provider.AssertExplains(await FailToPlanAsync(peer));
@@ -141,19 +141,19 @@ public static class ModelClientContractTests
         }
 
         [Theory]
-        [MemberData(nameof(QuirkyProvider.QuirkRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
         public async Task Quirk_changes_no_reflection_of_the_gateway(string quirk) =>
             await AwaitLessonsAsync(await CorrectAtGatewayAsync(new(Network.Time, quirk)), 1, TimeSpan.FromMinutes(2));
 
         [Theory]
-        [MemberData(nameof(QuirkyProvider.FaultRows), MemberType = typeof(QuirkyProvider))]
+        [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
         public async Task Fault_of_the_gateways_reflection_is_explained(string fault)
         {
-            var provider = new QuirkyProvider(Network.Time, fault);
+            var provider = new ContractProvider(Network.Time, fault);
             provider.AssertExplains(await AwaitFaultAsync(await CorrectAtGatewayAsync(provider)));
         }
 
-        private async Task<TestPeer> CorrectAtGatewayAsync(QuirkyProvider provider)
+        private async Task<TestPeer> CorrectAtGatewayAsync(ContractProvider provider)
         {
             var peer = await StartWithMeshModelAsync(Network, provider, reflects: false);
             var quirk = provider.Override;

@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.Inference;
 public sealed class RealModelClientTests : RealTimeTest
 {
     // The model has one answer, which is a plan, a reflection and its audit.
-    private const string Answer = $$"""{{QuirkyProvider.Plan}} {"lessons":[{"when":"asked","do":"Use billing.","for":[1]},{"lesson":1,"finding":"none"}]}""";
+    private const string Answer = $$"""{{ContractProvider.Plan}} {"lessons":[{"when":"asked","do":"Use billing.","for":[1]},{"lesson":1,"finding":"none"}]}""";
 
     [SkippableTheory]
     [InlineData(BackendKind.LlamaCpp, ModelWire.OpenAI)]

@@ -9,10 +9,10 @@ namespace Hyperspace.Tests.Learning;
 [ThoroughClass]
 public sealed class ReflectionFaultTests : VirtualTimeTest
 {
-    private static readonly QuirkyProvider.Reply NoCredit = QuirkyProvider.Error(400, "Your credit balance is too low.");
-    private static readonly QuirkyProvider.Reply Filtered = QuirkyProvider.Error(400, "The response was filtered.", "content_filter");
+    private static readonly ContractProvider.Reply NoCredit = ContractProvider.Error(400, "Your credit balance is too low.");
+    private static readonly ContractProvider.Reply Filtered = ContractProvider.Error(400, "The response was filtered.", "content_filter");
 
-    private QuirkyProvider _provider = null!;
+    private ContractProvider _provider = null!;
     private TestPeer _peer = null!;
 
     public override async Task InitializeAsync()
@@ -49,7 +49,7 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
     public async Task Refused_run_does_not_hold_up_its_batch_and_teaches_once_it_is_accepted(int position, string code)
     {
         string[] topics = ["fees", "pins", "limits"];
-        _provider.Override = request => request.Prompt.Contains($"about {topics[position]}.") ? QuirkyProvider.Error(400, "No.", code) : null;
+        _provider.Override = request => request.Prompt.Contains($"about {topics[position]}.") ? ContractProvider.Error(400, "No.", code) : null;
         foreach (var topic in topics)
         {
             await _provider.Desk.WorkAsync(_peer, 1, topic: topic);
@@ -107,7 +107,7 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
     public async Task Reason_that_quotes_the_prompt_is_not_stored()
     {
         const string Secret = " My landlord is called Quillmark Zephyrson the Third.";
-        _provider.Override = _ => QuirkyProvider.Error(422, $"Invalid input:{Secret}");
+        _provider.Override = _ => ContractProvider.Error(422, $"Invalid input:{Secret}");
         await _provider.Desk.WorkAsync(_peer, 1, topic: "fees", suffix: Secret);
 
         var progress = await Network.PollAsync(() => GetProgressAsync(_peer), progress => progress.Summary.Contains("refused"));

@@ -54,7 +54,7 @@ public class ModelClientTests
     [Fact]
     public async Task Refused_parameters_are_remembered_and_a_wait_beyond_the_deadline_fails_at_once()
     {
-        var provider = new QuirkyProvider(TimeProvider.System)
+        var provider = new ContractProvider(TimeProvider.System)
         {
             Override = request =>
                 request.Refuse("max_tokens", "Use max_completion_tokens.", "unsupported_parameter") ?? request.Refuse("reasoning_effort", "Bad request."),
@@ -66,7 +66,7 @@ public class ModelClientTests
         Assert.Equal(("general", 4), ((await SendAsync()).Text, provider.Requests.Count));
         Assert.Equal(100, (int)provider.Requests.Last()["max_completion_tokens"]!);
 
-        provider.Override = _ => QuirkyProvider.Error(429, "Slow down.") with { RetryAfter = "7200" };
+        provider.Override = _ => ContractProvider.Error(429, "Slow down.") with { RetryAfter = "7200" };
         Assert.Equal(("The model is busy for 7200 more seconds.", 5), ((await SendAsync()).Fault!.Summary, provider.Requests.Count));
 
         Task<Completion> SendAsync() =>

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>A Chat Completions server that plans, reflects and answers, with one quirk of a real provider.</summary>
-internal sealed class QuirkyProvider(TimeProvider time, string quirk = "")
+internal sealed class ContractProvider(TimeProvider time, string quirk = "")
 {
     public const string Key = "sk-key-of-the-provider";
     public const string Plan = """{"steps":[{"id":"up","taskType":"shout","input":"hello"}]}""";
