@@ -12,6 +12,9 @@ public abstract record ChatEvent
     {
         /// <summary>Whether the backend is known to ignore <c>tool_choice</c>.</summary>
         public bool IgnoresToolChoice { get; init; }
+
+        /// <summary>Those of <see cref="ChatRequest.OptionalFields"/> that the model refuses, and did not receive.</summary>
+        public IReadOnlyList<string> OmittedFields { get; init; } = [];
     }
 
     /// <summary>A fragment of the model's output.</summary>
@@ -54,6 +57,9 @@ public abstract record ChatEvent
     {
         /// <summary>The amount that the buyer paid, in micro-USDC.</summary>
         public ulong CostMicro { get; init; }
+
+        /// <summary>The fields that the provider needs back with this answer.</summary>
+        public IReadOnlyList<ProviderState> State { get; init; } = [];
     }
 
     /// <summary>Ends a response that was rejected or interrupted.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Encodings.Web;
@@ -48,6 +49,9 @@ public sealed record ChatRequest
 
     /// <summary>The maximum number of output tokens, or null if the client set none. A buyer's request to a backend always has a positive value.</summary>
     public int? MaxTokens { get; init; }
+
+    /// <summary>The names and values of the fields that are left out if the model refuses them, because the client did not write them in this API.</summary>
+    public IReadOnlyDictionary<string, string> OptionalFields { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Whether <c>tool_choice</c> is set, and is neither <c>auto</c> nor <c>none</c>.</summary>
     public bool ForcesToolChoice { get; private init; }
@@ -116,6 +120,21 @@ public sealed record ChatRequest
             Body = body.WrittenMemory,
             EstimatedInputTokens = EstimatedInputTokens + (added / TypicalBytesPerToken),
             MaxInputTokens = MaxInputTokens + added,
+        };
+    }
+
+    /// <summary>Returns the request without some of its optional fields.</summary>
+    public ChatRequest Without(IEnumerable<string> names)
+    {
+        var json = StrictJson.ParseNode(Body.Span)!.AsObject();
+        foreach (var name in names)
+        {
+            json.Remove(name);
+        }
+
+        return this with
+        {
+            Body = WriteBody(json),
         };
     }
 

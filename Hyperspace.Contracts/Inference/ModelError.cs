@@ -13,6 +13,9 @@ public sealed record ModelError(int Status, string Code, string Message)
         init => field = TerminalText.Escape(value);
     } = TerminalText.Escape(Message);
 
+    /// <summary>The time for which a busy provider asks the client to wait, or null.</summary>
+    public TimeSpan? RetryAfter { get; init; }
+
     /// <summary>The code of a prompt that does not fit the model's context. OpenAI clients compact their history when they receive it.</summary>
     public const string ContextLengthExceeded = "context_length_exceeded";
 

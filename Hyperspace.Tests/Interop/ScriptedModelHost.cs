@@ -74,8 +74,11 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
             await Task.Delay(Timeout.Infinite, cancellationToken);
         }
 
+        TimeSpan? wait = script[1] == "429" ? TimeSpan.FromSeconds(7) : null;
         yield return script[1] == "stop"
             ? new ChatEvent.Finished("stop", new TokenUsage(20, 8, count))
-            : new ChatEvent.Failed(new ModelError(int.Parse(script[1], CultureInfo.InvariantCulture), "scripted", "The backend's reason."));
+            : new ChatEvent.Failed(
+                new ModelError(int.Parse(script[1], CultureInfo.InvariantCulture), "scripted", "The backend's reason.") { RetryAfter = wait }
+            );
     }
 }

@@ -1,50 +1,55 @@
-using System.Text.Json;
-using System.Text.RegularExpressions;
-using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Inference.Backends;
 
-/// <summary>Converts a model server's errors to errors for the buyer.</summary>
-internal static partial class BackendErrors
+/// <summary>Converts a model server's faults to errors whose status and code have the same <see cref="FaultKind"/>.</summary>
+internal static class BackendErrors
 {
-    private const int MaxMessageLength = 1000;
+    // With the provider's 401, 402 or 429, a client would blame its own token, pay, or wait.
+    private static readonly ModelError AccountRefused = new(
+        502,
+        "insufficient_quota",
+        "The seller's account was refused by its provider. Choose another model, or ask the seller to check its key and its credit."
+    );
 
-    /// <summary>The error for a server that cannot be reached, or whose connection or output broke.</summary>
+    /// <summary>The error for a server that fails or cannot be reached, or whose connection or output broke.</summary>
     public static ModelError Broken { get; } =
-        ModelError.Unavailable("The seller's model server is unreachable, or its response was interrupted. Retry the request.");
+        ModelError.Unavailable("The seller's model server failed or is unreachable, or its response was interrupted. Retry the request.");
 
-    /// <summary>
-    /// Converts an error response. A fault of the request keeps its status and reason. Any other fault is the seller's, and discloses nothing.
-    /// </summary>
-    public static ModelError From(int status, JsonElement body, BackendAddress address)
+    /// <summary>Returns the error for this peer's own request. It has the provider's reason, without the key and the address.</summary>
+    public static ModelError From(ProviderFault fault, BackendAddress address)
     {
-        var error = body.At("error");
-        var reason = error.Text() ?? error.At("message").Text() ?? body.At("message").Text() ?? $"The model server returned status {status}.";
-        reason = Conceal(reason, address);
-        return status switch
+        var reason = fault.Parameter is { } name && !fault.Reason.Contains(name, StringComparison.Ordinal) ? $"{fault.Reason} ({name})" : fault.Reason;
+        reason = Conceal(reason);
+        return fault switch
         {
-            not (401 or 403) when TooLong().IsMatch(reason) => new(400, ModelError.ContextLengthExceeded, reason),
-            500 when reason.StartsWith("image input is not supported", StringComparison.Ordinal) => ModelError.Invalid(
+            { Kind: FaultKind.Account } => AccountRefused with
+            {
+                Code = fault.Status == 401 ? "invalid_api_key" : AccountRefused.Code,
+                Message = $"The provider refused this peer's account: {reason}",
+            },
+            { Kind: FaultKind.Size } => new(400, ModelError.ContextLengthExceeded, reason),
+            { Kind: FaultKind.Content } => new(400, "content_filter", reason),
+            { Kind: FaultKind.Busy } => new(429, "rate_limited", reason) { RetryAfter = fault.RetryAfter },
+            { Kind: FaultKind.Parameter, Status: 400 or 422 or 501 } => new(fault.Status == 422 ? 422 : 400, Conceal(fault.Code ?? "invalid_params"), reason),
+            { Kind: FaultKind.Parameter, Status: >= 400 } => new(404, "model_not_found", reason),
+            { Status: 500 } when reason.StartsWith("image input is not supported", StringComparison.Ordinal) => ModelError.Invalid(
                 "The model does not accept images. Remove them, or choose another model."
             ),
-            500 when reason.StartsWith("Context size has been exceeded", StringComparison.Ordinal) => ModelError.Unavailable(
-                "The server's context size has been exceeded by concurrent requests. Retry the request."
-            ),
-            400 or 413 or 422 or 501 => new(status == 501 ? 400 : status, Conceal(error.At("code").Text() ?? "invalid_params", address), reason),
-            404 => new(404, "model_not_found", reason),
-            429 => new(429, "rate_limited", reason),
-            _ => ModelError.Unavailable($"The seller's model server failed with status {status}."),
+            _ => ModelError.Unavailable($"The model server failed: {reason}"),
         };
+
+        string Conceal(string text) => text.Replace(address.Url.Authority, "the backend", StringComparison.OrdinalIgnoreCase);
     }
 
-    private static string Conceal(string text, BackendAddress address)
-    {
-        text = address.ApiKey is { Length: > 0 } key ? text.Replace(key, "***", StringComparison.Ordinal) : text;
-        return Truncation.ToLength(text.Replace(address.Url.Authority, "the backend", StringComparison.OrdinalIgnoreCase), MaxMessageLength);
-    }
-
-    [GeneratedRegex("exceeds the (available )?context|maximum context length|too large to process", RegexOptions.IgnoreCase)]
-    private static partial Regex TooLong();
+    /// <summary>Returns the error that a buyer may see. A fault of the seller's account or server discloses none of the provider's words.</summary>
+    public static ModelError ForBuyer(ModelError error) =>
+        error.ToFault().Kind switch
+        {
+            FaultKind.Account => AccountRefused,
+            FaultKind.Outage => Broken,
+            _ => error,
+        };
 }

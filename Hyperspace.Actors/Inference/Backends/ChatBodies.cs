@@ -138,7 +138,7 @@ internal static class ChatBodies
 
     private static void CleanMessage(JsonObject message)
     {
-        Retain(message, MessageFields);
+        Retain(message, message["role"].Text() == "assistant" ? MessageFields.Concat(ProviderState.Names) : MessageFields);
         if (message["role"].Text() == "developer")
         {
             message["role"] = "system";

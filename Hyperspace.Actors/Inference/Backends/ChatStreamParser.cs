@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
@@ -10,11 +12,13 @@ namespace Hyperspace.Actors.Inference.Backends;
 internal sealed class ChatStreamParser(long estimatedInputTokens)
 {
     private readonly List<(long Index, string? Id)> _calls = [];
+    private readonly StateFragments _state = new();
+    private ArrayBufferWriter<byte>? _wholeBody;
     private TokenUsage _soFar;
     private TokenUsage? _usage;
     private string? _finishReason;
 
-    /// <summary>The error that the server sent within the stream, or null.</summary>
+    /// <summary>The chunk or the body in which the server sent an error with status 200, or null.</summary>
     public JsonElement? Error { get; private set; }
 
     /// <summary>Returns the event for the end of the stream. A stream without a finish reason is broken, however it ended.</summary>
@@ -36,13 +40,36 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             null when _soFar.Input > 0 => _soFar,
             null => _soFar with { Input = estimatedInputTokens },
         };
-        return new ChatEvent.Finished(reason, usage);
+        var state = _state.Join();
+        return state.Sum(field => Encoding.UTF8.GetByteCount(field.Json)) <= BackendLimits.MaxStateBytes
+            ? new ChatEvent.Finished(reason, usage) { State = state }
+            : new ChatEvent.Failed(ModelError.Invalid($"The answer's reasoning state exceeds {BackendLimits.MaxStateBytes} bytes. Lower max_tokens."));
+    }
+
+    /// <summary>Reads the last line. Some servers send an error as a JSON document of several lines instead of a stream.</summary>
+    /// <exception cref="JsonException">The line or the document is malformed.</exception>
+    public void ReadLast(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
+    {
+        Read(line, events);
+        if (_wholeBody is not null)
+        {
+            using var document = StrictJson.Parse(_wholeBody.WrittenMemory);
+            var body = document.RootElement.Items().FirstOrDefault(document.RootElement);
+            Error = ProviderFault.FindError(body) is null ? null : body.Clone();
+        }
     }
 
     /// <summary>Adds the events of one line to a list. Lines that hold no JSON object, such as comments and <c>[DONE]</c>, are ignored.</summary>
     /// <exception cref="JsonException">The line is malformed.</exception>
     public void Read(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
     {
+        if (_wholeBody is not null || line.Span.Trim(" \r"u8) is [(byte)'{'] or [(byte)'['] or [(byte)'[', (byte)'{', ..])
+        {
+            _wholeBody ??= new();
+            _wholeBody.Write(_wholeBody.WrittenCount <= BackendLimits.MaxLineBytes ? line.Span : throw new JsonException("The body is too long."));
+            return;
+        }
+
         if (line.Span.StartsWith("data:"u8))
         {
             line = line["data:".Length..];
@@ -56,7 +83,7 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
 
         using var document = StrictJson.Parse(line);
         var chunk = document.RootElement;
-        if (chunk.At("error").ValueKind is JsonValueKind.Object or JsonValueKind.String)
+        if (ProviderFault.FindError(chunk) is not null)
         {
             Error = chunk.Clone();
         }
@@ -115,9 +142,12 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             events.Add(new ChatEvent.Text(text, probabilities) { UsageSoFar = usage });
         }
 
+        _state.Add(delta);
         foreach (var call in delta.At("tool_calls").Items())
         {
-            events.Add(ReadToolCall(call) with { UsageSoFar = usage });
+            var fragment = ReadToolCall(call);
+            _state.Add(call, fragment.Index);
+            events.Add(fragment with { UsageSoFar = usage });
         }
 
         if (events.Count > before)

@@ -16,6 +16,12 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Inference.Backends;
 
+/// <summary>A model server's whole response.</summary>
+/// <param name="Status">The HTTP status, or 0 if the server did not respond.</param>
+/// <param name="Body">The JSON, if there is any.</param>
+/// <param name="Fault">The error that the server sent, with any status, or null.</param>
+internal readonly record struct BackendResponse(int Status, JsonElement Body, ProviderFault? Fault);
+
 /// <summary>The client of a model server. Microsoft.Extensions.AI is not used here, because it drops running token counts and unknown fields.</summary>
 internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time, HttpRunner.Connector? connect = null) : IModelBackend
 {
@@ -40,29 +46,28 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             )
         );
 
-    // The models that reject max_tokens, such as OpenAI's reasoning models. Other servers ignore its successor, and would then have no limit.
-    private readonly ConcurrentDictionary<string, bool> _needsCompletionLimit = new();
+    private readonly OptionalParameters _refused = new();
     private readonly ConcurrentDictionary<(string Api, string Model), (Lazy<Task<int>> Status, long AskedAt)> _probes = new();
 
     private bool IsOllama => address.Kind == BackendKind.Ollama;
 
     public Task<Reply<IReadOnlyList<BackendModel>>> ListAsync(CancellationToken cancellationToken) => ModelBackends.ListAsync(this, address, cancellationToken);
 
-    /// <summary>
-    /// Sends a GET request, or a POST request if there is a body. Returns the status, which is 0 if the server did not respond, and any JSON.
-    /// </summary>
-    public async Task<(int Status, JsonElement Body)> QueryAsync(string path, JsonObject? body, CancellationToken cancellationToken, TimeSpan? timeout = null)
+    /// <summary>Asks the server about itself or its models, with POST if there is a body. Waits while the server asks for that, within a limit.</summary>
+    public async Task<BackendResponse> QueryAsync(string path, JsonObject? body, CancellationToken cancellationToken)
     {
-        using var timer = new CancellationTokenSource(timeout ?? BackendLimits.QueryTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
-        try
+        var started = time.GetTimestamp();
+        while (true)
         {
-            using var response = await SendAsync(path, body, linked.Token).ConfigureAwait(false);
-            return ((int)response.StatusCode, await ReadJsonAsync(response, linked.Token).ConfigureAwait(false));
-        }
-        catch (Exception e) when (IsBroken(e, cancellationToken))
-        {
-            return default;
+            var response = await RequestAsync(path, body, BackendLimits.QueryTimeout, cancellationToken).ConfigureAwait(false);
+            var wait = response.Fault?.RetryAfter is { } asked && asked > BackendLimits.MinBusyWait ? asked : BackendLimits.MinBusyWait;
+            var isBusy = response.Fault is { Kind: FaultKind.Busy } and ({ Status: 429 } or { RetryAfter: not null });
+            if (!isBusy || time.GetElapsedTime(started) + wait > BackendLimits.MaxBusyWait)
+            {
+                return response;
+            }
+
+            await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -82,10 +87,10 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                 events.Clear();
                 try
                 {
-                    response ??= await SendChatAsync(request.Model, body!, idle.Token).ConfigureAwait(false);
+                    response ??= await SendChatAsync(new(body!, _refused), idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
-                        error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, idle.Token).ConfigureAwait(false), address);
+                        error = BackendErrors.From(await ReadFaultAsync(response, idle.Token).ConfigureAwait(false), address);
                         break;
                     }
 
@@ -115,8 +120,8 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
 
         if (error is null && parser.Error is { } sent)
         {
-            var status = sent.At("error").At("code").Count();
-            error = BackendErrors.From(status > 0 ? (int)status : 500, sent, address);
+            var fault = ProviderFault.Read(200, sent, address.ApiKey) with { RetryAfter = ProviderFault.ReadRetryAfter(response!.Headers, time) };
+            error = BackendErrors.From(fault, address);
         }
 
         yield return error is null ? parser.End() : new ChatEvent.Failed(error);
@@ -140,12 +145,19 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         }
 
         var path = IsOllama ? "api/embed" : "v1/embeddings";
-        var (status, json) = await QueryAsync(path, body, cancellationToken, BackendLimits.IdleTimeout).ConfigureAwait(false);
-        if (status != 200)
+        var attempts = new BackendRequest(body, _refused);
+        BackendResponse response;
+        do
         {
-            return new EmbeddingResult.Failed(status == 0 ? BackendErrors.Broken : BackendErrors.From(status, json, address));
+            response = await RequestAsync(path, attempts.Body, BackendLimits.IdleTimeout, cancellationToken).ConfigureAwait(false);
+        } while (response.Fault is not null && attempts.TryAdapt(response.Fault));
+
+        if (response is not (200, var json, null))
+        {
+            return new EmbeddingResult.Failed(response.Fault is null ? BackendErrors.Broken : BackendErrors.From(response.Fault, address));
         }
 
+        attempts.Confirm();
         var arrays = IsOllama
             ? json.At("embeddings").Items()
             : json.At("data").Items().OrderBy(item => item.At("index").Count()).Select(item => item.At("embedding"));
@@ -208,9 +220,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             parser.Read(line.IsSingleSegment ? line.First : line.ToArray(), events);
         }
 
-        if (read.IsCompleted)
+        if (read.IsCompleted && parser.Error is null)
         {
-            parser.Read(lines.UnreadSequence.ToArray(), events);
+            parser.ReadLast(lines.UnreadSequence.ToArray(), events);
         }
 
         var remaining = lines.Remaining;
@@ -241,28 +253,52 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
     // A server that has the endpoint rejects a request without input, and bills nothing. Some servers answer any unknown path with status 200.
     private async Task<int> ProbeAsync(string api, string model)
     {
-        var (status, body) = await QueryAsync($"v1/{api}", new JsonObject { ["model"] = model }, CancellationToken.None).ConfigureAwait(false);
+        var request = new JsonObject { ["model"] = model };
+        var (status, body, _) = await RequestAsync($"v1/{api}", request, BackendLimits.QueryTimeout, CancellationToken.None).ConfigureAwait(false);
         return status == 200 && body.At("error").Text() is not null ? 404 : status;
     }
 
-    private async Task<HttpResponseMessage> SendChatAsync(string model, JsonObject body, CancellationToken cancellationToken)
+    private async Task<ProviderFault> ReadFaultAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        if (_needsCompletionLimit.ContainsKey(model) && body.Remove("max_tokens", out var limit))
-        {
-            body["max_completion_tokens"] = limit;
-        }
+        await response.Content.LoadIntoBufferAsync(BackendLimits.MaxResponseBytes, cancellationToken).ConfigureAwait(false);
+        var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+        return ProviderFault.Read((int)response.StatusCode, body, address.ApiKey) with { RetryAfter = ProviderFault.ReadRetryAfter(response.Headers, time) };
+    }
 
-        var response = await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, cancellationToken).ConfigureAwait(false);
-        var mayRejectLimit = response.StatusCode == HttpStatusCode.BadRequest && body.ContainsKey("max_tokens");
-        var error = mayRejectLimit ? (await ReadJsonAsync(response, cancellationToken).ConfigureAwait(false)).At("error") : default;
-        if (error.At("code").Text() != "unsupported_parameter" || error.At("param").Text() != "max_tokens")
+    private async Task<BackendResponse> RequestAsync(string path, JsonObject? body, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var limit = new TimedCancellation(timeout, time, cancellationToken);
+        try
         {
-            return response;
+            using var response = await SendAsync(path, body, limit.Token).ConfigureAwait(false);
+            var json = await ReadJsonAsync(response, limit.Token).ConfigureAwait(false);
+            var hasFailed = !response.IsSuccessStatusCode || ProviderFault.FindError(json) is not null;
+            return new((int)response.StatusCode, json, hasFailed ? await ReadFaultAsync(response, limit.Token).ConfigureAwait(false) : null);
         }
+        catch (Exception e) when (IsBroken(e, cancellationToken))
+        {
+            return default;
+        }
+    }
 
-        response.Dispose();
-        _needsCompletionLimit[model] = true;
-        return await SendChatAsync(model, body, cancellationToken).ConfigureAwait(false);
+    private async Task<HttpResponseMessage> SendChatAsync(BackendRequest request, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var response = await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", request.Body, cancellationToken).ConfigureAwait(false);
+            if (response.IsSuccessStatusCode)
+            {
+                request.Confirm();
+                return response;
+            }
+
+            if (!request.TryAdapt(await ReadFaultAsync(response, cancellationToken).ConfigureAwait(false)))
+            {
+                return response;
+            }
+
+            response.Dispose();
+        }
     }
 
     private async Task<HttpResponseMessage> SendAsync(string path, JsonObject? body, CancellationToken cancellationToken)

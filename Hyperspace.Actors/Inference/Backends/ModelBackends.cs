@@ -18,6 +18,7 @@ internal static class ModelBackends
     private const int BadRequest = 400;
     private const int Unauthorized = 401;
     private const int Forbidden = 403;
+    private const int TooManyRequests = 429;
     private const int NotImplemented = 501;
     private const int Loading = 503;
 
@@ -56,7 +57,7 @@ internal static class ModelBackends
         }
 
         var given = url.GetLeftPart(UriPartial.Path).TrimEnd('/');
-        var status = Unreachable;
+        BackendResponse refused = default;
         foreach (var (baseUrl, kind, path, field) in CreateProbes(given))
         {
             var address = new BackendAddress(new Uri(baseUrl + "/"), kind, apiKey);
@@ -68,22 +69,22 @@ internal static class ModelBackends
             }
 
             // llama.cpp lists its models without a key, even if it requires one for everything else.
-            if (status is not (Unauthorized or Forbidden or Loading))
+            if (refused.Status is not (Unauthorized or Forbidden or Loading))
             {
-                status = response.Status;
+                refused = response;
             }
 
-            var needsKey = status == Unauthorized && apiKey is null;
-            if (status == Unreachable || needsKey)
+            var needsKey = refused.Status == Unauthorized && apiKey is null;
+            if (refused.Status is Unreachable or TooManyRequests || needsKey)
             {
                 break;
             }
         }
 
         var unlisted = new Uri(url.AbsolutePath == "/" ? $"{given}{VersionPath}/" : $"{given}/");
-        return namesModels && status is not (Unreachable or BadRequest or Unauthorized or Loading)
+        return namesModels && refused.Status is not (Unreachable or BadRequest or Unauthorized or Loading)
             ? new BackendAddress(unlisted, BackendKind.OpenAiCompatible, apiKey)
-            : Unusable(given, status);
+            : Unusable(given, refused);
     }
 
     /// <summary>Lists a server's models without loading any.</summary>
@@ -94,10 +95,10 @@ internal static class ModelBackends
     )
     {
         var path = address.Kind == BackendKind.Ollama ? "api/tags" : "v1/models";
-        var (status, list) = await backend.QueryAsync(path, null, cancellationToken).ConfigureAwait(false);
-        if (status != Ok)
+        var response = await backend.QueryAsync(path, null, cancellationToken).ConfigureAwait(false);
+        if (response is not (Ok, var list, null))
         {
-            return Unusable(address.ToString(), status);
+            return Unusable(address.ToString(), response);
         }
 
         if (address.Kind == BackendKind.Ollama)
@@ -110,7 +111,7 @@ internal static class ModelBackends
             return await ListLlamaCppAsync(backend, list, cancellationToken).ConfigureAwait(false);
         }
 
-        return ReadModels(list, properties: default, embeds: null);
+        return await ListPagesAsync(backend, address, list, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Describes a model of which only the name is known.</summary>
@@ -135,6 +136,49 @@ internal static class ModelBackends
         ];
     }
 
+    private static async Task<Reply<IReadOnlyList<BackendModel>>> ListPagesAsync(
+        HttpModelBackend backend,
+        BackendAddress address,
+        JsonElement page,
+        CancellationToken cancellationToken
+    )
+    {
+        var models = ReadModels(page, properties: default, embeds: null);
+        var names = models.Select(model => model.Name).ToHashSet();
+
+        // Anthropic and OpenAI name the cursor differently. A server rejects the other name, or ignores it and repeats a page.
+        var parameters = new Queue<string>(["after_id", "after"]);
+        for (var count = 1; page.At("has_more").ValueKind == JsonValueKind.True && parameters.TryPeek(out var parameter); count++)
+        {
+            if (count >= BackendLimits.MaxListPages)
+            {
+                return new Refusal(ErrorCodes.TooLarge, $"The list of models at {address} exceeds {count} pages. Name a model with --model, and pass a key.");
+            }
+
+            var cursor = page.At("last_id").Text() ?? models.LastOrDefault()?.Name ?? "";
+            var next = await backend.QueryAsync($"v1/models?{parameter}={Uri.EscapeDataString(cursor)}", null, cancellationToken).ConfigureAwait(false);
+            var mayRejectName = next.Fault?.Kind == FaultKind.Parameter && parameters.Count > 1;
+            if (next is not (Ok, _, null) && !mayRejectName)
+            {
+                return Unusable(address.ToString(), next);
+            }
+
+            var added = ReadModels(next.Body, properties: default, embeds: null).FindAll(model => !names.Contains(model.Name));
+            models.AddRange(added);
+            names.UnionWith(added.Select(model => model.Name));
+            if (added.Count > 0 || (next.Fault is null && next.Body.At("has_more").ValueKind != JsonValueKind.True))
+            {
+                page = next.Body;
+            }
+            else
+            {
+                parameters.Dequeue();
+            }
+        }
+
+        return models;
+    }
+
     private static async Task<List<BackendModel>> ListOllamaAsync(HttpModelBackend backend, JsonElement list, CancellationToken cancellationToken)
     {
         // The context size that Ollama uses is known only while a model is loaded.
@@ -146,7 +190,7 @@ internal static class ModelBackends
         var models = new List<BackendModel>();
         foreach (var name in local.Select(model => model.At("name").Text()).OfType<string>())
         {
-            var (_, shown) = await backend.QueryAsync("api/show", new JsonObject { ["model"] = name }, cancellationToken).ConfigureAwait(false);
+            var (_, shown, _) = await backend.QueryAsync("api/show", new JsonObject { ["model"] = name }, cancellationToken).ConfigureAwait(false);
             var features = shown.At("capabilities").Items().Aggregate(ModelFeatures.None, (all, capability) => all | ToFeature(capability.Text()));
             var contextTokens = (int)loaded[name].FirstOrDefault().At("context_length").Count();
             models.Add(new BackendModel(name, features, contextTokens, Slots: 0));
@@ -207,18 +251,22 @@ internal static class ModelBackends
             _ => ModelFeatures.None,
         };
 
-    private static Refusal Unusable(string url, int status) =>
-        status switch
+    private static Refusal Unusable(string url, BackendResponse response) =>
+        response switch
         {
-            Unreachable => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is unreachable. Start it, or check the URL."),
-            Unauthorized or Forbidden => new(
+            { Status: Unreachable } => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is unreachable. Start it, or check the URL."),
+            { Fault: { Kind: FaultKind.Account } fault } => new(
                 ErrorCodes.OperationDenied,
-                $"The model server at {url} rejected the request with status {status}. Pass a valid backend key."
+                $"The model server at {url} rejected the request with status {response.Status}. Pass a valid backend key. The server's reason: {fault.Reason}"
             ),
-            Loading => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
+            { Status: Loading } => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
+            { Fault: { Kind: FaultKind.Busy } fault } => new(
+                ErrorCodes.RateLimited,
+                $"The model server at {url} stays busy for over {BackendLimits.MaxBusyWait.TotalSeconds} s. Try again later. Its reason: {fault.Reason}"
+            ),
             _ => new(
                 ErrorCodes.InvalidParams,
-                $"The server at {url} lists no models (status {status}). Check the URL and the key, or name a model with --model."
+                $"The server at {url} lists no models (status {response.Status}). Check the URL and the key, or name a model with --model."
             ),
         };
 

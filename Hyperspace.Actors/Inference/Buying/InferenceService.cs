@@ -7,6 +7,7 @@ using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
@@ -31,6 +32,7 @@ internal sealed class InferenceService(
 {
     private readonly ModelRouter _router = new(trust.GetReputation);
     private readonly InvocationServices _calls = charges.Calls;
+    private readonly OptionalParameters _optional = new();
 
     public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
@@ -83,11 +85,12 @@ internal sealed class InferenceService(
     }
 
     // Another seller rejects an invalid request too, unless its context is larger or it is this peer, which accepts larger requests.
-    // TurnOutcomes.IsProviderFault is narrower, because it diverts later requests too: a 401 or 404 can concern a single request.
+    // ModelFaults.DivertsRequests is narrower, because it diverts later requests too: a 401 or 404 can concern a single request.
     private static bool MayFailOver(ModelError error) => error.Status is not (400 or 422) || error.Code == ModelError.ContextLengthExceeded;
 
-    // A rejection other than an outdated price would only be repeated.
-    private static bool MayRetry(ModelError error) => error.Status is 502 or 503 || error.Code == "price_changed";
+    // A refused account, and a rejection other than an outdated price, would only be repeated.
+    private static bool MayRetry(ModelError error) =>
+        (error.Status is 502 or 503 && error.ToFault().Kind != FaultKind.Account) || error.Code == "price_changed";
 
     private async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
         ModelJob job,
@@ -152,7 +155,8 @@ internal sealed class InferenceService(
             && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)
         )
         {
-            var call = new ModelCall(charges, options, seller, job);
+            var omitted = GetTrial(request, seller).Omitted;
+            var call = new ModelCall(charges, options, seller, job is ChatJob chat && omitted.Count > 0 ? new ChatJob(chat.Request.Without(omitted)) : job);
             var publicRecord = seller.Offer.Audience.IsPublic ? seller.Record : null;
             _router.AddLoad(seller, 1);
             try
@@ -183,10 +187,24 @@ internal sealed class InferenceService(
             }
         }
 
-        yield return new ChatEvent.Failed(request.Error!);
+        // Waiting helps if any seller was only busy.
+        yield return new ChatEvent.Failed(request.BusyError ?? request.Error!);
     }
 
-    /// <summary>Streams the events of one attempt. Streams nothing if the request must wait again or fail over.</summary>
+    // A model can refuse a field only together with another one, or only with tools. An omission is therefore remembered for the same combination.
+    private OptionalParameters.Trial GetTrial(Request request, ModelSeller seller)
+    {
+        if (!request.Trials.TryGetValue(seller.Key, out var trial))
+        {
+            var fields = (request.Job as ChatJob)?.Request.OptionalFields ?? ImmutableDictionary<string, string>.Empty;
+            trial = _optional.Begin($"{seller.Key} {request.Job.Needs} {string.Concat(fields)}", fields);
+            request.Trials[seller.Key] = trial;
+        }
+
+        return trial;
+    }
+
+    /// <summary>Streams the events of one attempt. Streams nothing if the request must wait again, omit a field or fail over.</summary>
     private async IAsyncEnumerable<ChatEvent> TryAsync(
         Request request,
         ModelSeller seller,
@@ -196,6 +214,7 @@ internal sealed class InferenceService(
     )
     {
         var started = time.GetTimestamp();
+        var trial = GetTrial(request, seller);
         TimeSpan? firstOutput = null;
         var events = seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken);
         await foreach (var evt in events.ConfigureAwait(false))
@@ -203,12 +222,13 @@ internal sealed class InferenceService(
             if (evt is ChatEvent.Failed { Error: var error })
             {
                 request.Error = error;
-                if (firstOutput is null && call.Deferral is not null)
+                var fault = error.ToFault();
+                if (firstOutput is null && (call.Deferral is not null || (!call.IsDenied && trial.TryOmit(fault))))
                 {
                     yield break;
                 }
 
-                if (!call.IsDenied && TurnOutcomes.IsProviderFault(error.Status))
+                if (!call.IsDenied && fault.DivertsRequests())
                 {
                     turn.End(TurnOutcome.Failed);
                 }
@@ -216,13 +236,19 @@ internal sealed class InferenceService(
                 if (firstOutput is null && !call.IsDenied && MayFailOver(error))
                 {
                     request.Failures = request.Failures.Add((seller, MayRetry(error) && !call.IsSellerLost));
+                    request.BusyError ??= fault.Kind == FaultKind.Busy ? error : null;
                     yield break;
                 }
             }
             else if (firstOutput is null)
             {
                 firstOutput = time.GetElapsedTime(started);
-                yield return new ChatEvent.Started(seller.Offer.Name, seller.Id) { IgnoresToolChoice = seller.Offer.IgnoresToolChoice };
+                trial.Confirm();
+                yield return new ChatEvent.Started(seller.Offer.Name, seller.Id)
+                {
+                    IgnoresToolChoice = seller.Offer.IgnoresToolChoice,
+                    OmittedFields = trial.Omitted.ToArray(),
+                };
             }
 
             if (evt is ChatEvent.Finished finished)
@@ -304,5 +330,11 @@ internal sealed class InferenceService(
 
         /// <summary>The error of the latest attempt, or null before the first.</summary>
         public ModelError? Error { get; set; }
+
+        /// <summary>The error of the first seller whose provider was busy, or null.</summary>
+        public ModelError? BusyError { get; set; }
+
+        /// <summary>The search for the optional fields that each seller's model refuses.</summary>
+        public Dictionary<(string Seller, string Model), OptionalParameters.Trial> Trials { get; } = [];
     }
 }

@@ -117,7 +117,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
                     charge.Report(finished.Usage);
                     break;
                 case ChatEvent.Failed failed:
-                    charge.Fail(failed.Error.Status);
+                    charge.Fail(failed.Error.ToFault());
                     break;
             }
 
@@ -364,7 +364,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
         _isSellerAtFault = ended.CostMicro > dueMicro;
         if (isComplete)
         {
-            return new ChatEvent.Finished(ended.FinishReason, usage) { CostMicro = _costMicro.Value };
+            return new ChatEvent.Finished(ended.FinishReason, usage) { CostMicro = _costMicro.Value, State = ModelFrames.FromWire(ended.State, _toolCalls) };
         }
 
         if (ended.Failure is null)

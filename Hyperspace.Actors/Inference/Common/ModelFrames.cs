@@ -41,16 +41,13 @@ internal static class ModelFrames
     public static ModelEnded ToEnded(ChatEvent last) =>
         last switch
         {
-            ChatEvent.Finished finished => new ModelEnded { FinishReason = finished.Reason, Usage = ToWire(finished.Usage) },
-            ChatEvent.Failed { Error: var e } => new ModelEnded
+            ChatEvent.Finished finished => new ModelEnded
             {
-                Failure = new ModelFailure
-                {
-                    Status = (uint)e.Status,
-                    Code = e.Code,
-                    Message = e.Message,
-                },
+                FinishReason = finished.Reason,
+                Usage = ToWire(finished.Usage),
+                State = { finished.State.Select(ToWire) },
             },
+            ChatEvent.Failed failed => new ModelEnded { Failure = ToWire(failed.Error) },
             _ => throw new ArgumentException($"{last.GetType().Name} does not end a stream.", nameof(last)),
         };
 
@@ -77,7 +74,24 @@ internal static class ModelFrames
     {
         var status = failure.Status is 400 or 402 or 404 or 413 or 422 or 429 or 503 or 504 ? (int)failure.Status : 502;
         var code = IsValidCode(failure.Code) ? failure.Code : "tool_failed";
-        return new ModelError(status, code, Truncation.ToLength(failure.Message, MaxMessageLength));
+        return new ModelError(status, code, Truncation.ToLength(failure.Message, MaxMessageLength))
+        {
+            RetryAfter = failure.HasRetryAfterMs ? TimeSpan.FromMilliseconds(failure.RetryAfterMs) : null,
+        };
+    }
+
+    /// <summary>Converts a seller's state. It is embedded in later requests, so only known fields with valid JSON are retained.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="toolCalls">The number of the response's tool calls.</param>
+    public static ProviderState[] FromWire(IEnumerable<ModelState> state, int toolCalls)
+    {
+        var valid =
+            from field in state
+            where ProviderState.Names.Contains(field.Name) && (!field.HasCall || field.Call < toolCalls)
+            let json = UntrustedJson.Sanitize(field.Json)
+            where json is not null
+            select new ProviderState(field.HasCall ? (int)field.Call : null, field.Name, json);
+        return valid.DistinctBy(field => (field.Call, field.Name)).ToArray();
     }
 
     private static bool IsValidCode(string code) => code.Length is > 0 and <= MaxCodeLength && code.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
@@ -113,6 +127,33 @@ internal static class ModelFrames
             CachedInput = (uint)usage.CachedInput,
             Output = (uint)usage.Output,
         };
+
+    private static ModelFailure ToWire(ModelError error)
+    {
+        var wire = new ModelFailure
+        {
+            Status = (uint)error.Status,
+            Code = error.Code,
+            Message = error.Message,
+        };
+        if (error.RetryAfter is { } wait)
+        {
+            wire.RetryAfterMs = uint.CreateSaturating(wait.TotalMilliseconds);
+        }
+
+        return wire;
+    }
+
+    private static ModelState ToWire(ProviderState state)
+    {
+        var wire = new ModelState { Name = state.Name, Json = state.Json };
+        if (state.Call is { } call)
+        {
+            wire.Call = (uint)call;
+        }
+
+        return wire;
+    }
 
     private static ModelToolCall ToWire(ChatEvent.ToolCall call)
     {

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
@@ -83,10 +84,10 @@ public sealed class ProviderCharge : IAsyncDisposable
     public void Report(TokenUsage usage) => _reported = usage;
 
     /// <summary>Records a failure. It is free, unless the provider had begun to answer.</summary>
-    public void Fail(int status)
+    public void Fail(ProviderFault fault)
     {
-        _error = ErrorText.Format(ErrorCodes.ToolFailed, $"The request failed with status {status}.");
-        _outcome = TurnOutcomes.IsProviderFault(status) ? TurnOutcome.Failed : TurnOutcome.Served;
+        _error = ErrorText.Format(ErrorCodes.ToolFailed, $"The request failed with status {fault.Status}.");
+        _outcome = fault.DivertsRequests() ? TurnOutcome.Failed : TurnOutcome.Served;
         _reported ??= Seen == default ? Seen : null;
     }
 

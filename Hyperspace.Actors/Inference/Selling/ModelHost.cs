@@ -49,6 +49,7 @@ internal sealed class ModelHost(ToolCatalog catalog, TimeProvider time, HttpRunn
             {
                 ChatEvent.Output output when !isBilled => WithUsage(output, job.Clamp(output.UsageSoFar, offer)),
                 ChatEvent.Finished finished when !isBilled => finished with { Usage = job.Clamp(finished.Usage, offer) },
+                ChatEvent.Failed failed when buyer is not null => new ChatEvent.Failed(BackendErrors.ForBuyer(failed.Error)),
                 _ => evt,
             };
         }

@@ -57,7 +57,23 @@ internal sealed class ModelsActor : HandlerActor
             return invalid;
         }
 
-        var backends = await FindBackendsAsync(sell).ConfigureAwait(false);
+        using var deadline = new CancellationTokenSource(BackendLimits.ListTimeout, _time);
+        try
+        {
+            return await ListModelsAsync(sell, deadline.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            return new Refusal(
+                ErrorCodes.Timeout,
+                $"The model server did not list its models within {BackendLimits.ListTimeout.TotalSeconds} s. Nothing was changed. Try again later."
+            );
+        }
+    }
+
+    private async Task<Reply<AddModels>> ListModelsAsync(ModelCommands.Sell sell, CancellationToken cancellationToken)
+    {
+        var backends = await FindBackendsAsync(sell, cancellationToken).ConfigureAwait(false);
         if (backends.IsRefused)
         {
             return backends.Refusal;
@@ -67,7 +83,7 @@ internal sealed class ModelsActor : HandlerActor
         foreach (var address in backends.Value)
         {
             using var backend = ModelBackends.Create(address, _time);
-            var listed = await backend.ListAsync(CancellationToken.None).ConfigureAwait(false);
+            var listed = await backend.ListAsync(cancellationToken).ConfigureAwait(false);
 
             // Azure lists no deployments, and other providers list no aliases.
             var isProvider =
@@ -105,15 +121,15 @@ internal sealed class ModelsActor : HandlerActor
         return new AddModels(sell, found.FindAll(model => sell.Models.Count == 0 || sell.Models.Any(name => Matches(model, name))));
     }
 
-    private async Task<Reply<BackendAddress[]>> FindBackendsAsync(ModelCommands.Sell sell)
+    private async Task<Reply<BackendAddress[]>> FindBackendsAsync(ModelCommands.Sell sell, CancellationToken cancellationToken)
     {
         if (sell.Backend is { } url)
         {
-            var identified = await ModelBackends.IdentifyAsync(url, sell.ApiKey, sell.Models.Count > 0, _time, CancellationToken.None).ConfigureAwait(false);
+            var identified = await ModelBackends.IdentifyAsync(url, sell.ApiKey, sell.Models.Count > 0, _time, cancellationToken).ConfigureAwait(false);
             return identified.IsRefused ? identified.Refusal : new[] { identified.Value };
         }
 
-        var detected = await ModelBackends.DetectAsync(_time, CancellationToken.None).ConfigureAwait(false);
+        var detected = await ModelBackends.DetectAsync(_time, cancellationToken).ConfigureAwait(false);
         if (detected is { Count: > 0 })
         {
             return detected.ToArray();

@@ -110,13 +110,17 @@ internal sealed class ChatGateway(
     {
         var (context, route, _, _, options) = request;
         var (chat, createEncoder) = Translate(context, route.Api, request.Json, options.TokenId, origin);
+        var state = new StateRelay(memory.States, options.TokenId, origin);
+        chat = state.Restore(chat);
         var (runId, events) = agent is null
             ? (default(string), services.Inference.ChatAsync(chat, options, cancellationToken))
             : await agent.ChatAsync(request, chat, origin, cancellationToken);
+        events = events.Select(state.Observe);
         var watch = services.Outside.Watch();
         var responder = new ChatResponder(context, createEncoder(ResponseIds.Create(runId)), time, started =>
         {
             ModelFields.Report(context, started.IgnoresToolChoice && chat.ForcesToolChoice ? ["tool_choice"] : []);
+            ModelFields.Report(context, started.OmittedFields);
             return watch(started);
         });
         await (request.Json.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken));

@@ -11,11 +11,15 @@ internal sealed class GatewayMemory(AttachedAgents agents, ProviderIdStore ids) 
 {
     public ResponseStore Responses { get; } = new();
 
+    /// <summary>The state that providers need back, for <see cref="StateRelay"/>.</summary>
+    public ResponseStore States { get; } = new(ModelApiLimits.MaxStoredStates);
+
     public ConcurrentDictionary<RequestOrigin, bool> InFlight { get; } = new();
 
     public Task PrepareErasureAsync(ErasureTarget target)
     {
         Responses.Erase(target, InFlight.Select(request => request.Key));
+        States.Erase(target, InFlight.Select(request => request.Key));
         return Task.WhenAll(agents.PrepareErasureAsync(target), ids.EraseAsync(target.UserHash, target.RunId, target.Covers));
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ModelApiEndpoint(
     public static Task SendErrorAsync(HttpContext context, ModelError error)
     {
         var isAnthropic = context.Request.Path.StartsWithSegments("/v1/messages") || context.Request.Headers.ContainsKey("anthropic-version");
-        return ChatResponder.SendJsonAsync(context, error.Status, isAnthropic ? error.ToAnthropicJson() : error.ToOpenAiJson());
+        return ChatResponder.SendErrorAsync(context, error, isAnthropic ? error.ToAnthropicJson() : error.ToOpenAiJson());
     }
 
     public async Task ServeAsync(HttpContext context)

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Client.Agents;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -35,6 +36,8 @@ internal sealed partial class ProviderGateway(
     ILogger<ProviderGateway> logger
 )
 {
+    private readonly OptionalParameters _refused = new();
+
     /// <summary>Forwards a request. Returns false if it did not run and may go to another provider.</summary>
     /// <exception cref="ModelRequestException">The request was refused, or the provider did not respond.</exception>
     public async Task<bool> ForwardAsync(
@@ -74,7 +77,7 @@ internal sealed partial class ProviderGateway(
             {
                 // The next provider continues the run, as after a client's retry.
                 hasCrashed = true;
-                LogFailover(model.Offer.Name, context.Response.StatusCode);
+                LogFailover(model.Offer.Name, exchange.FaultStatus ?? context.Response.StatusCode);
                 context.Response.StatusCode = StatusCodes.Status200OK;
                 return false;
             }
@@ -110,7 +113,7 @@ internal sealed partial class ProviderGateway(
         }
     }
 
-    private static async Task<(ForwardedRequest Request, TrackedRun? Run)> PrepareAsync(
+    private async Task<(ForwardedRequest Request, TrackedRun? Run)> PrepareAsync(
         GatewayRequest request,
         SoldModel model,
         AttachedAgent? agent,
@@ -130,14 +133,19 @@ internal sealed partial class ProviderGateway(
         var run = agent is null ? null : await agent.BeginAsync(request, model.Offer.Name, route.Api, body, edits, origin);
         List<List<ReadOnlyMemory<byte>>> bodies = [edits.ToSegments()];
         var isStream = body.IsTrue("stream");
-        if (isStream && route.Api is ModelRoute.Chat or ModelRoute.Completions && !ChatCompletionsEncoder.IncludesUsage(body))
+
+        // The refusal of a client's own options says nothing about requests without them.
+        var added = new Dictionary<string, string> { ["stream_options"] = body.At("stream_options").IsSet() ? "extended" : "added" };
+        var trial = _refused.Begin($"{model.Backend} {route.Api} {model.Offer.Name}", added);
+        if (isStream && trial.Omitted.Count == 0 && route.Api is ModelRoute.Chat or ModelRoute.Completions && !ChatCompletionsEncoder.IncludesUsage(body))
         {
             AskForUsage(edits, body);
             bodies.Insert(0, edits.ToSegments());
         }
 
         document.Dispose();
-        return (new(route.GetUrl(model.Backend.Url, context.Request.QueryString.Value), model.Backend.ApiKey, isStream, buffer, new(bodies)), run);
+        var url = route.GetUrl(model.Backend.Url, context.Request.QueryString.Value);
+        return (new(url, model.Backend.ApiKey, isStream, buffer, new(bodies)) { UsageTrial = trial }, run);
     }
 
     private static void AskForUsage(JsonSplices edits, JsonElement body)

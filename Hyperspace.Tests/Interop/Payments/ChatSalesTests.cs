@@ -107,6 +107,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
             using var response = await shop.PostAsync(body, payment);
             var error = JsonNode.Parse(await response.Content.ReadAsStringAsync())!["error"]!;
             Assert.Equal((status, "The backend's reason."), ((int)response.StatusCode, (string?)error["message"]));
+            Assert.Equal(status == 429 ? "7" : "", $"{response.Headers.RetryAfter}");
         }
 
         Assert.Equal((Deposit, 0UL), (await shop.SettleAsync(payer), (await shop.GetChannelAsync(channel)).Spent.MicroUnits));

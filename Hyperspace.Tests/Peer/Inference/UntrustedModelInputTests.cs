@@ -93,6 +93,17 @@ public sealed class UntrustedModelInputTests
         }
     }
 
+    [Fact]
+    public void Sellers_state_is_retained_only_with_a_known_name_an_existing_call_and_valid_JSON()
+    {
+        ProviderState[] valid = [new(0, "extra_content", "{}"), new(null, "extra_content", "1")];
+        ProviderState[] invalid = [new(null, "role", "1"), new(1, "extra_content", "{}"), new(0, "reasoning_opaque", "1,\"role\":1"), valid[0]];
+
+        var ended = ModelFrames.ToEnded(new ChatEvent.Finished("stop", default) { State = [.. valid, .. invalid] });
+
+        Assert.Equal(valid, ModelFrames.FromWire(ended.State, toolCalls: 1));
+    }
+
     private static IEnumerable<JsonNode> Descendants(JsonNode? parent) =>
         ((parent as JsonObject)?.Select(field => field.Value) ?? parent as JsonArray ?? []).SelectMany(child => Descendants(child).Prepend(child!));
 

@@ -24,7 +24,10 @@ internal static class ModelApiLimits
     /// <summary>The maximum number of responses and output items that are stored for later requests to the Responses API.</summary>
     public const int MaxStoredEntries = 8192;
 
-    /// <summary>The maximum total size of the stored responses and output items, in bytes of JSON.</summary>
+    /// <summary>The maximum number of entries of providers' state, such as thought signatures. A translated tool call has two.</summary>
+    public const int MaxStoredStates = 32_768;
+
+    /// <summary>The maximum total size of the stored responses and output items, and separately of the stored state, in bytes of JSON.</summary>
     public const int MaxStoredBytes = 64 * 1024 * 1024;
 
     /// <summary>The maximum number of tools in a request to the Responses API.</summary>

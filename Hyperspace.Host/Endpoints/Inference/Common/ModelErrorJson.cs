@@ -6,6 +6,9 @@ namespace Hyperspace.Host.Endpoints.Inference.Common;
 /// <summary>Converts errors to the JSON of OpenAI's and Anthropic's APIs.</summary>
 internal static class ModelErrorJson
 {
+    // Claude Code compacts its history when it finds this phrase.
+    private const string TooLong = "prompt is too long";
+
     /// <summary>Returns <c>{ error: { message, type, param, code } }</c>.</summary>
     public static JsonObject ToOpenAiJson(this ModelError error) =>
         new()
@@ -43,9 +46,10 @@ internal static class ModelErrorJson
                     >= 500 => "api_error",
                     _ => "invalid_request_error",
                 },
-
-                // Claude Code compacts its history when it finds this phrase.
-                ["message"] = error.Code == ModelError.ContextLengthExceeded ? $"prompt is too long: {error.Message}" : error.Message,
+                ["message"] =
+                    error.Code == ModelError.ContextLengthExceeded && !error.Message.StartsWith(TooLong, StringComparison.Ordinal)
+                        ? $"{TooLong}: {error.Message}"
+                        : error.Message,
                 ["details"] = new JsonObject { ["error_code"] = error.Code },
             },
         };

@@ -36,7 +36,10 @@ internal sealed class AnswerObserver(string api)
     public bool IsComplete { get; private set; }
 
     /// <summary>Whether the provider sent an error within a successful response.</summary>
-    public bool HasFailed { get; private set; }
+    public bool HasFailed => Fault is not null;
+
+    /// <summary>The first error within the response, or null. Its reason can contain the key.</summary>
+    public ProviderFault? Fault { get; private set; }
 
     public string Text => _text.ToString();
 
@@ -95,7 +98,7 @@ internal sealed class AnswerObserver(string api)
 
             // An event can wrap the response: in "response" for the Responses API, and in "message" for the Messages API.
             var response = root.At("response").Or(root.At("message")).Or(root);
-            HasFailed |= response.At("error").IsSet() || root.At("type").Text() == "error";
+            Fault ??= FindFault(root, response);
 
             // Some servers give each chunk a new ID, and clients keep the first or the last. Both are therefore recorded.
             if (Id is null)
@@ -131,6 +134,17 @@ internal sealed class AnswerObserver(string api)
             // The client still receives these bytes. If they held the usage, the request is charged an estimate.
             return false;
         }
+    }
+
+    private static ProviderFault? FindFault(JsonElement root, JsonElement response)
+    {
+        if (ProviderFault.FindError(response) is not null)
+        {
+            return ProviderFault.Read(200, response, key: null);
+        }
+
+        var hasFailed = root.At("type").Text() == "error" || root.At("choices").Items().FirstOrDefault().At("finish_reason").Text() == "error";
+        return hasFailed ? ProviderFault.Read(200, root, key: null) : null;
     }
 
     private void ReadUsage(JsonElement usage)

@@ -1,6 +1,7 @@
 using System.Net;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Providers;
-using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Endpoints.Inference.Common;
 using Hyperspace.Host.Endpoints.Inference.Translation;
@@ -16,7 +17,11 @@ namespace Hyperspace.Host.Endpoints.Inference.Forwarding;
 /// <param name="IsStream">Whether the client asked for a stream.</param>
 /// <param name="Buffer">The owner of the bodies' memory.</param>
 /// <param name="Bodies">The bodies to try in order. If there are two, the first also asks for the usage, which some providers reject.</param>
-internal sealed record ForwardedRequest(Uri Url, string? Key, bool IsStream, BufferedRequest Buffer, Queue<List<ReadOnlyMemory<byte>>> Bodies);
+internal sealed record ForwardedRequest(Uri Url, string? Key, bool IsStream, BufferedRequest Buffer, Queue<List<ReadOnlyMemory<byte>>> Bodies)
+{
+    /// <summary>Remembers whether the provider rejects the request for the usage.</summary>
+    public required OptionalParameters.Trial UsageTrial { get; init; }
+}
 
 /// <summary>Forwards one request with YARP, relays the response, and reports the usage to the request's charge.</summary>
 /// <param name="context">The client's request.</param>
@@ -42,6 +47,7 @@ internal sealed class ProviderExchange(
         "The model provider is unreachable, or its response was interrupted. Retry the request."
     );
 
+    private ProviderFault? _fault;
     private bool _isRelayed;
     private bool _rejectsUsage;
     private bool _hasSucceeded;
@@ -51,6 +57,9 @@ internal sealed class ProviderExchange(
 
     /// <summary>Whether the request did not run, and the client has received nothing.</summary>
     public bool FailsOver { get; private set; }
+
+    /// <summary>The status of the provider's error, or null.</summary>
+    public int? FaultStatus => _fault?.Status;
 
     /// <summary>Whether the provider gave a whole answer.</summary>
     public bool IsAnswered { get; private set; }
@@ -67,6 +76,7 @@ internal sealed class ProviderExchange(
         do
         {
             _rejectsUsage = false;
+            _fault = null;
             context.Response.StatusCode = StatusCodes.Status200OK;
             using var body = new SegmentStream(request.Bodies.Dequeue());
             context.Request.Body = body;
@@ -95,30 +105,50 @@ internal sealed class ProviderExchange(
         {
             charge.Report(usage);
         }
-        else if (answer.HasFailed || !(_hasSucceeded || isAbandoned))
+        else if ((_fault ?? answer.Fault) is { } fault)
         {
-            charge.Fail(context.Response.StatusCode);
+            charge.Fail(fault);
         }
+        else if (!(_hasSucceeded || isAbandoned))
+        {
+            charge.Fail(ProviderFault.From(context.Response.StatusCode, code: null, Broken.Message));
+        }
+    }
+
+    /// <summary>Reads the error of a request that did not run. The body stays available for the client.</summary>
+    private async Task<ProviderFault?> ReadFaultAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        if (response.IsSuccessStatusCode && !(MayFailOver && response.Content.Headers.ContentType?.MediaType == "application/json" && !request.IsStream))
+        {
+            return null;
+        }
+
+        await response.Content.LoadIntoBufferAsync(ModelApiLimits.MaxResponseBytes, cancellationToken);
+        var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        if (!response.IsSuccessStatusCode)
+        {
+            return ProviderFault.Read((int)response.StatusCode, body, request.Key);
+        }
+
+        // OpenRouter sends status 200 before its provider has answered.
+        var copy = new AnswerObserver(ModelRoute.Chat);
+        copy.ReadBody(body);
+        return copy.Reported is null && copy.Seen == default ? copy.Fault : null;
     }
 
     // YARP catches an exception of this method, and reports it as a failed exchange.
     private async Task RespondAsync(ProviderTransformer headers, HttpResponseMessage response, SegmentStream body, TimedCancellation stop)
     {
-        if (MayFailOver && TurnOutcomes.IsProviderFault((int)response.StatusCode))
-        {
-            FailsOver = true;
-            return;
-        }
-
+        // The status alone decides if the body breaks off.
+        _hasSucceeded = response.IsSuccessStatusCode;
+        FailsOver = MayFailOver && !_hasSucceeded && ProviderFault.From((int)response.StatusCode, code: null, reason: "").IsProviders();
+        _fault = await ReadFaultAsync(response, stop.Token);
+        FailsOver = MayFailOver && _fault is not null && _fault.IsProviders();
         var asksForUsage = request.Bodies.Count > 0;
-        if (asksForUsage && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity)
+        _rejectsUsage = asksForUsage && _fault is not null && _fault.Names("stream_options") && request.UsageTrial.TryOmit(_fault);
+        if (FailsOver || _rejectsUsage)
         {
-            await response.Content.LoadIntoBufferAsync(ModelApiLimits.MaxResponseBytes, stop.Token);
-            _rejectsUsage = (await response.Content.ReadAsByteArrayAsync(stop.Token)).AsSpan().IndexOf("stream_options"u8) >= 0;
-            if (_rejectsUsage)
-            {
-                return;
-            }
+            return;
         }
 
         // A response can take minutes, during which the request's memory is not needed.
@@ -129,7 +159,11 @@ internal sealed class ProviderExchange(
             request.Buffer.Dispose();
         }
 
-        _hasSucceeded = response.IsSuccessStatusCode;
+        if (_hasSucceeded)
+        {
+            request.UsageTrial.Confirm();
+        }
+
         await headers.CopyHeadersAsync(context, response);
         var type = response.Content.Headers.ContentType?.MediaType;
         var isStream = type == "text/event-stream" || (request.IsStream && _hasSucceeded && type != "application/json");

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 
@@ -36,6 +37,12 @@ internal sealed class ChatCompletionsEncoder(string model, string id, DateTimeOf
                 EndDelta(stream, null, null);
                 break;
             case ChatEvent.Finished end:
+                foreach (var state in end.State)
+                {
+                    WriteState(BeginDelta(stream), state);
+                    EndDelta(stream, null, null);
+                }
+
                 BeginDelta(stream);
                 EndDelta(stream, null, end.Reason);
                 if (includeUsage)
@@ -70,6 +77,12 @@ internal sealed class ChatCompletionsEncoder(string model, string id, DateTimeOf
             message["tool_calls"] = new JsonArray([
                 .. blocks[AnswerBlockKind.ToolCall].Select(block => ChatRequestBuilder.CreateCall(block.Call!.Id, block.Call.Name, block.Content.ToString())),
             ]);
+        }
+
+        foreach (var state in end.State)
+        {
+            var holder = state.Call is { } call ? message["tool_calls"]![call]! : message;
+            holder[state.Name] = StrictJson.ParseNode(state.Json);
         }
 
         var logprobs = JoinLogprobs(Answer.Blocks.SelectMany(block => block.Logprobs));
@@ -122,6 +135,24 @@ internal sealed class ChatCompletionsEncoder(string model, string id, DateTimeOf
         json.WriteEndObject();
         json.WriteEndObject();
         json.WriteEndArray();
+    }
+
+    private static void WriteState(Utf8JsonWriter json, ProviderState state)
+    {
+        var value = StrictJson.ParseNode(state.Json);
+        if (state.Call is { } index)
+        {
+            var call = new JsonObject
+            {
+                ["index"] = index,
+                ["function"] = new JsonObject { ["arguments"] = "" },
+                [state.Name] = value,
+            };
+            value = new JsonArray(call);
+        }
+
+        json.WritePropertyName(state.Call is null ? state.Name : "tool_calls");
+        JsonSerializer.Serialize(json, value, JsonText.Plain);
     }
 
     private static void EndDelta(EventStreamWriter stream, string? logprobs, string? finishReason)

@@ -16,6 +16,11 @@ internal readonly record struct PromptPart(string Value, bool IsImage = false, s
 /// <param name="source">The other API's request.</param>
 internal sealed class ChatRequestBuilder(JsonElement source)
 {
+    private const int MaxOptionalValueLength = 32;
+
+    // These fields tune an answer. Without any other, such as a schema or a stop sequence, the answer would be wrong.
+    private static readonly string[] OptionalFields = ["reasoning_effort", "verbosity", "temperature", "top_p", "top_k", "parallel_tool_calls"];
+
     private readonly JsonObject _request = [];
     private readonly List<Turn> _turns = [];
     private readonly Dictionary<string, int> _openCalls = [];
@@ -211,8 +216,22 @@ internal sealed class ChatRequestBuilder(JsonElement source)
             _request.Remove("parallel_tool_calls");
         }
 
-        return Validate(_request);
+        return Validate(_request) with
+        {
+            OptionalFields = OptionalFields.Where(IsWellFormed).ToDictionary(name => name, name => _request[name]!.ToJsonString()),
+        };
     }
+
+    // A malformed value is not optional, so that the client receives its error.
+    private bool IsWellFormed(string name) =>
+        _request[name] is { } value
+        && value.ToJsonString().Length <= MaxOptionalValueLength
+        && name switch
+        {
+            "reasoning_effort" or "verbosity" => value.GetValueKind() == JsonValueKind.String,
+            "parallel_tool_calls" => value.GetValueKind() is JsonValueKind.True or JsonValueKind.False,
+            _ => value.GetValueKind() == JsonValueKind.Number,
+        };
 
     private Turn Continue(string role)
     {

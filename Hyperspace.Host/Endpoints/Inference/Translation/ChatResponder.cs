@@ -1,6 +1,9 @@
+using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;
@@ -37,6 +40,23 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
         context.Response.ContentType = "application/json";
         context.Response.ContentLength = bytes.Length;
         await context.Response.BodyWriter.WriteAsync(bytes);
+    }
+
+    /// <summary>Sends an error, with the headers from which clients learn whether and when to retry.</summary>
+    public static Task SendErrorAsync(HttpContext context, ModelError error, JsonObject body)
+    {
+        if (error.RetryAfter is { } wait)
+        {
+            context.Response.Headers.RetryAfter = Math.Ceiling(wait.TotalSeconds).ToString(CultureInfo.InvariantCulture);
+        }
+
+        // OpenAI's and Anthropic's clients otherwise retry every status from 500.
+        if (error.Status >= 500 && error.ToFault().Kind == FaultKind.Account)
+        {
+            context.Response.Headers["x-should-retry"] = "false";
+        }
+
+        return SendJsonAsync(context, error.Status, body);
     }
 
     /// <summary>Aggregates the events and sends them as one JSON response.</summary>
@@ -179,6 +199,6 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
     private Task SendErrorAsync(ChatEvent end)
     {
         var error = ((ChatEvent.Failed)end).Error;
-        return SendJsonAsync(context, error.Status, encoder.CreateError(error));
+        return SendErrorAsync(context, error, encoder.CreateError(error));
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;
@@ -32,6 +33,8 @@ internal sealed class ModelFields(Dictionary<string, string> table)
         "type=text type=image type=document type=search_result type=tool_reference type=thinking ~type=redacted_thinking type=tool_use type=tool_result "
         + "text source content tool_name thinking signature data id name input caller tool_use_id is_error !citations !context ~*";
 
+    private static readonly string State = string.Join(' ', ProviderState.Names);
+
     private readonly Dictionary<string, HashSet<string>> _fields = table.ToDictionary(entry => entry.Key, entry => entry.Value.Split(' ').ToHashSet());
 
     public static ModelFields Chat { get; } =
@@ -42,7 +45,7 @@ internal sealed class ModelFields(Dictionary<string, string> table)
                     $"{OpenAi} messages max_tokens max_completion_tokens n top_k min_p seed presence_penalty frequency_penalty repeat_penalty "
                     + "response_format stop logprobs top_logprobs logit_bias reasoning_effort verbosity ~prediction",
                 ["stream_options."] = "include_usage ~include_obfuscation",
-                ["messages."] = "role content name tool_calls tool_call_id reasoning_content reasoning !function_call !audio ~*",
+                ["messages."] = $"role content name tool_calls tool_call_id reasoning_content reasoning {State} !function_call !audio ~*",
                 ["messages.content."] = "type text image_url ~*",
             }
         );

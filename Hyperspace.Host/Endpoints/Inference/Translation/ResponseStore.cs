@@ -20,7 +20,7 @@ internal sealed class ResponseStore(int maxEntries = ModelApiLimits.MaxStoredEnt
 
     /// <summary>Stores a response's conversation, or a single output item.</summary>
     /// <param name="owner">The scoped token's ID, or null for the API token.</param>
-    /// <param name="id">The new, unique ID of the response or item.</param>
+    /// <param name="id">The ID of the response or item. An earlier entry with that ID is replaced.</param>
     /// <param name="items">The items. They must not belong to a document that will be disposed.</param>
     /// <param name="origin">The sources of the items' text.</param>
     public void Add(string? owner, string id, IReadOnlyList<JsonElement> items, RequestOrigin? origin = null)
@@ -31,6 +31,11 @@ internal sealed class ResponseStore(int maxEntries = ModelApiLimits.MaxStoredEnt
             if (origin is { IsErased: true })
             {
                 return;
+            }
+
+            if (_entries.TryGetValue((entry.Owner, id), out var earlier))
+            {
+                Remove(earlier);
             }
 
             var share = _shares.GetValueOrDefault(entry.Owner) ?? new();

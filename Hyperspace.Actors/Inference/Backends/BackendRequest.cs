@@ -1,0 +1,88 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Inference.Backends;
+
+/// <summary>
+/// The body of one request to a model server, which loses the fields that this peer added if the server refuses them. A field is changed only if the refusal
+/// names it, because the seller's limit and usage depend on these fields, and a buyer can provoke other refusals.
+/// </summary>
+internal sealed class BackendRequest
+{
+    private const string OldLimit = "max_tokens";
+    private const string NewLimit = "max_completion_tokens";
+
+    private static readonly string[] AddedFields = ["stream_options", "encoding_format", OldLimit];
+    private static readonly string[] HistoryFields = [.. ProviderState.Names, "reasoning_content"];
+
+    private readonly Dictionary<string, OptionalParameters.Trial> _trials;
+
+    /// <summary>Takes a body, and omits the fields that its model is known to refuse.</summary>
+    public BackendRequest(JsonObject body, OptionalParameters refused)
+    {
+        Body = body;
+        _trials = AddedFields
+            .Where(body.ContainsKey)
+            .ToDictionary(name => name, name => refused.Begin(body["model"].Text()!, new Dictionary<string, string> { [name] = "" }));
+        foreach (var name in _trials.Values.SelectMany(trial => trial.Omitted))
+        {
+            Omit(name);
+        }
+    }
+
+    /// <summary>The body of the next attempt.</summary>
+    public JsonObject Body { get; }
+
+    /// <summary>Changes the field that a fault names. Returns whether to repeat the request.</summary>
+    public bool TryAdapt(ProviderFault fault)
+    {
+        if (fault.Kind != FaultKind.Parameter)
+        {
+            return false;
+        }
+
+        if (HistoryFields.Where(fault.Names).Any(RemoveFromHistory))
+        {
+            return true;
+        }
+
+        if (AddedFields.FirstOrDefault(name => Body.ContainsKey(name) && IsRefused(name, fault)) is not { } refused || !_trials[refused].TryOmit(fault))
+        {
+            return false;
+        }
+
+        Omit(refused);
+        return true;
+    }
+
+    /// <summary>Remembers the changes after an attempt has succeeded.</summary>
+    public void Confirm()
+    {
+        foreach (var trial in _trials.Values)
+        {
+            trial.Confirm();
+        }
+    }
+
+    // A server that only rejects the limit's value may ignore its successor, and would then have no limit.
+    private static bool IsRefused(string name, ProviderFault fault) =>
+        fault.Names(name) && (name != OldLimit || fault.Code == "unsupported_parameter" || fault.Names(NewLimit));
+
+    private void Omit(string name)
+    {
+        if (Body.Remove(name, out var value) && name == OldLimit)
+        {
+            Body[NewLimit] = value;
+        }
+    }
+
+    // The conversation may come from another provider. This is not remembered, because one buyer's invalid state would cost all others theirs.
+    private bool RemoveFromHistory(string name)
+    {
+        var holders = Body["messages"].Objects().SelectMany(message => message["tool_calls"].Objects().Append(message));
+        var found = holders.Where(holder => holder.ContainsKey(name)).ToList();
+        found.ForEach(holder => holder.Remove(name));
+        return found.Count > 0;
+    }
+}

@@ -1,0 +1,95 @@
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Tests.Inference;
+
+/// <summary>Tests fields that the peer has added or translated, and that a provider refuses.</summary>
+[ThoroughClass]
+public sealed class OptionalFieldTests : QuirkTest
+{
+    private const string Effort = Question + """, "temperature":0.5, "output_config":{"effort":"high"}""";
+
+    [Theory]
+    [InlineData(false, true, "messages", Effort)]
+    [InlineData(true, true, "messages", Effort)]
+    [InlineData(false, false, "messages", Question + """, "temperature":0.5, "thinking":{"type":"disabled"}""")]
+    [InlineData(true, false, "responses", """ "input":"Hello", "temperature":0.5, "reasoning":{"effort":"low"}""")]
+    [InlineData(false, true, "responses", """ "input":"Hello", "temperature":0.5, "reasoning":{"effort":"low"}""")]
+    public async Task Refused_effort_is_omitted_named_remembered_and_free(bool isAtMember, bool isStream, string api, string fields)
+    {
+        await StartAsync(isAtMember);
+        Provider.Respond = request => QuirkyProvider.Refuse(request, "reasoning_effort");
+
+        Response[] responses = [await PostAsync(api, fields, isStream), await PostAsync(api, fields, isStream)];
+
+        Assert.All(responses, response => Assert.Equal((200, "reasoning_effort", true), (response.Status, response.Ignored, response.Text.Contains("Hi"))));
+        Assert.Equal([true, false, false], Provider.Requests.Select(request => request.ContainsKey("reasoning_effort")));
+        Assert.All(Provider.Requests, request => Assert.Equal(0.5, (double)request["temperature"]!));
+        Assert.Equal(2 * QuirkyProvider.Tokens, await GetSpentTokensAsync());
+    }
+
+    [Theory]
+    [InlineData(false, Chat, Question + """, "reasoning_effort":"low" """, "supplied: reasoning_effort")]
+    [InlineData(true, Chat, Question + """, "reasoning_effort":"low" """, "supplied: reasoning_effort")]
+    [InlineData(true, "messages", Question + """, "stop_sequences":["x"] """, "supplied: stop")]
+    [InlineData(true, "messages", Question + """, "temperature":"hot" """, "Invalid temperature")]
+    public async Task Clients_own_required_or_malformed_field_gets_its_error(bool isAtMember, string api, string fields, string reason)
+    {
+        await StartAsync(isAtMember);
+        Provider.Respond = request => QuirkyProvider.Refuse(request, "reasoning_effort", "stop");
+
+        var response = await PostAsync(api, fields);
+
+        Assert.Equal(400, response.Status);
+        Assert.Contains(reason, response.Text);
+    }
+
+    [Fact]
+    public async Task Refusal_for_another_reason_omits_nothing_later()
+    {
+        await StartAsync(isAtMember: true);
+        Provider.Respond = _ => QuirkyProvider.Error(400, "Invalid schema");
+        Assert.Contains("Invalid schema", (await PostAsync("messages", Effort)).Text);
+
+        Provider.Respond = request => QuirkyProvider.Refuse(request);
+
+        Assert.Null((await PostAsync("messages", Effort)).Ignored);
+        Assert.Equal("high", $"{Provider.Requests.Last()["reasoning_effort"]}");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Refused_request_for_usage_is_omitted_and_remembered(bool isAtMember)
+    {
+        await StartAsync(isAtMember);
+        Provider.Respond = request => QuirkyProvider.Refuse(request, "stream_options");
+
+        Assert.Contains("Hi", (await PostAsync(Chat, Question, isStream: true)).Text);
+        Assert.Contains("Hi", (await PostAsync(Chat, Question, isStream: true)).Text);
+
+        Assert.Equal([true, false, false], Provider.Requests.Select(request => request.ContainsKey("stream_options")));
+    }
+
+    [Theory]
+    [InlineData("Unsupported parameter: 'max_tokens' is not supported with this model. Use 'max_completion_tokens' instead.", 200)]
+    [InlineData("Invalid max_tokens value, the valid range of max_tokens is [1, 8]", 400)]
+    public async Task Sellers_limit_is_renamed_only_if_the_provider_asks_for_that(string reason, int expected)
+    {
+        await StartAsync(isAtMember: true);
+        Provider.Respond = request => request.ContainsKey("max_tokens") ? QuirkyProvider.Error(400, reason) : QuirkyProvider.Refuse(request);
+
+        Assert.Equal(expected, (await PostAsync(Chat, Question + """, "max_tokens":9""")).Status);
+
+        Assert.Equal(9, (int?)Provider.Requests.Last()[expected == 200 ? "max_completion_tokens" : "max_tokens"]);
+    }
+
+    [Fact]
+    public async Task Refused_encoding_of_embeddings_is_omitted()
+    {
+        await StartAsync(isAtMember: true, ModelFeatures.Embeddings);
+        Provider.Respond = request =>
+            request.ContainsKey("encoding_format") ? QuirkyProvider.Refuse(request, "encoding_format") : (200, """{"data":[{"embedding":[0.5]}]}""");
+
+        Assert.Contains("[0.5]", (await PostAsync("embeddings", "\"input\":\"Hello\"")).Text);
+    }
+}
