@@ -40,9 +40,6 @@ public static class TurnOutcomes
     /// <summary>Returns whether a refusal's code means that its provider cannot run the work now, although another might.</summary>
     public static bool IsUnavailable(string? code) => OfRefusal(code) != TurnOutcome.Unused;
 
-    /// <summary>Returns whether an HTTP status of a model's provider describes the provider instead of the request.</summary>
-    public static bool IsProviderFault(int status) => status is >= 500 or 402 or 429;
-
     /// <summary>
     /// Translates the code with which a provider refused a file or a payment. A provider that cannot write is absent for now. <c>JOURNAL_FAILED</c> would
     /// instead blame the caller's storage, and leave the outcome unknown.
