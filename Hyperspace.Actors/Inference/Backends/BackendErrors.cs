@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts.Inference;
 
@@ -33,11 +32,12 @@ internal static class BackendErrors
             { Kind: FaultKind.Size } => new(400, ModelError.ContextLengthExceeded, reason),
             { Kind: FaultKind.Content } => new(400, "content_filter", reason),
             { Kind: FaultKind.Busy } => new(429, "rate_limited", reason) { RetryAfter = fault.RetryAfter },
-            { Kind: FaultKind.Parameter, Status: 400 or 422 or 501 } => new(fault.Status == 422 ? 422 : 400, Conceal(fault.Code ?? "invalid_params"), reason),
-            { Kind: FaultKind.Parameter, Status: >= 400 } => new(404, "model_not_found", reason),
-            { Status: 500 } when reason.StartsWith("image input is not supported", StringComparison.Ordinal) => ModelError.Invalid(
-                "The model does not accept images. Remove them, or choose another model."
+            { Kind: FaultKind.Parameter, Status: 400 or 422 or 500 or 501 } => new(
+                fault.Status == 422 ? 422 : 400,
+                Conceal(fault.Code ?? "invalid_params"),
+                reason
             ),
+            { Kind: FaultKind.Parameter, Status: >= 400 } => new(404, "model_not_found", reason),
             _ => ModelError.Unavailable($"The model server failed: {reason}"),
         };
 
@@ -46,7 +46,7 @@ internal static class BackendErrors
 
     /// <summary>Returns the error that a buyer may see. A fault of the seller's account or server discloses none of the provider's words.</summary>
     public static ModelError ForBuyer(ModelError error) =>
-        error.ToFault().Kind switch
+        ProviderFault.From(error).Kind switch
         {
             FaultKind.Account => AccountRefused,
             FaultKind.Outage => Broken,

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Inference.Backends;
@@ -65,9 +66,7 @@ internal sealed class BackendRequest
         }
     }
 
-    // A server that only rejects the limit's value may ignore its successor, and would then have no limit.
-    private static bool IsRefused(string name, ProviderFault fault) =>
-        fault.Names(name) && (name != OldLimit || fault.Code == "unsupported_parameter" || fault.Names(NewLimit));
+    private static bool IsRefused(string name, ProviderFault fault) => name == OldLimit ? OutputLimits.NeedsOtherName(fault) : fault.Names(name);
 
     private void Omit(string name)
     {

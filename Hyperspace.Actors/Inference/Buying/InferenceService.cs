@@ -90,7 +90,7 @@ internal sealed class InferenceService(
 
     // A refused account, and a rejection other than an outdated price, would only be repeated.
     private static bool MayRetry(ModelError error) =>
-        (error.Status is 502 or 503 && error.ToFault().Kind != FaultKind.Account) || error.Code == "price_changed";
+        (error.Status is 502 or 503 && ProviderFault.From(error).Kind != FaultKind.Account) || error.Code == "price_changed";
 
     private async Task<(List<ModelSeller> Sellers, ModelError? Error)> FindSellersAsync(
         ModelJob job,
@@ -222,7 +222,7 @@ internal sealed class InferenceService(
             if (evt is ChatEvent.Failed { Error: var error })
             {
                 request.Error = error;
-                var fault = error.ToFault();
+                var fault = ProviderFault.From(error);
                 if (firstOutput is null && (call.Deferral is not null || (!call.IsDenied && trial.TryOmit(fault))))
                 {
                     yield break;

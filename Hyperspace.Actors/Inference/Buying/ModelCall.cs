@@ -7,6 +7,7 @@ using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
@@ -117,7 +118,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
                     charge.Report(finished.Usage);
                     break;
                 case ChatEvent.Failed failed:
-                    charge.Fail(failed.Error.ToFault());
+                    charge.Fail(ProviderFault.From(failed.Error));
                     break;
             }
 

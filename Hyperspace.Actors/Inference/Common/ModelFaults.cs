@@ -1,14 +1,10 @@
 using Hyperspace.Actors.Runtime.Models;
-using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Inference.Common;
 
 /// <summary>Decides what a provider's fault means for routing, for forwarded and translated requests alike (ADR-0130).</summary>
 public static class ModelFaults
 {
-    /// <summary>Returns the cause of an error.</summary>
-    public static ProviderFault ToFault(this ModelError error) => ProviderFault.From(error.Status, error.Code, error.Message);
-
     /// <summary>Returns whether a fault describes the provider instead of the request. With status 429, even a size is the account's limit.</summary>
     public static bool IsProviders(this ProviderFault fault) => fault is { Kind: FaultKind.Account or FaultKind.Busy or FaultKind.Outage } or { Status: 429 };
 

@@ -94,7 +94,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
         new(FaultKind.Outage, 0, $"The model did not answer within {timeout.TotalSeconds:0} seconds.") { Code = TimeoutCode };
 
     /// <summary>Classifies the error of a mesh model.</summary>
-    public static ProviderFault From(ModelError error) => From(error.Status, error.Code, error.Message);
+    public static ProviderFault From(ModelError error) => From(error.Status, error.Code, error.Message) with { RetryAfter = error.RetryAfter };
 
     /// <summary>Classifies an error of which no body is left, such as an exception's text. The status is 0 if it is unknown.</summary>
     public static ProviderFault From(int status, string? code, string reason) =>
@@ -179,6 +179,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
             _ when SizeWords().IsMatch(text) => FaultKind.Size,
             429 or 529 => FaultKind.Busy,
             (0 or >= 500) when BusyWords().IsMatch(text) => FaultKind.Busy,
+            500 when text.Contains("input is not supported", StringComparison.Ordinal) => FaultKind.Parameter,
             0 or 408 or 409 or (>= 500 and not 501) => FaultKind.Outage,
             _ => FaultKind.Parameter,
         };

@@ -70,6 +70,8 @@ internal sealed class HostedProvider
                 ? """{"tool_calls":[{"id":"call_0","function":{"name":"find","arguments":"{}"}}]}"""
                 : JsonSerializer.Serialize(new { content = Answer(request, text) });
         var usage = JsonSerializer.Serialize(new { prompt_tokens = input, completion_tokens = output });
-        await http.Response.WriteAsync($$"""data: {"choices":[{"delta":{{delta}},"finish_reason":"stop"}],"usage":{{usage}}}""" + "\n\n");
+        var isStream = (bool?)request["stream"] == true;
+        var answer = $$"""{"choices":[{"{{(isStream ? "delta" : "message")}}":{{delta}},"finish_reason":"stop"}],"usage":{{usage}}}""";
+        await http.Response.WriteAsync(isStream ? $"data: {answer}\n\n" : answer);
     }
 }

@@ -10,7 +10,6 @@ internal sealed class RefusalChatClient(IChatClient inner) : DelegatingChatClien
 
     private readonly OptionalParameters _optional = new();
 
-    // OpenAI's reasoning models refuse max_tokens. Other servers ignore its successor, and would then have no limit.
     private volatile bool _needsCompletionLimit;
     private volatile int _highestLimit = int.MaxValue;
 
@@ -38,7 +37,7 @@ internal sealed class RefusalChatClient(IChatClient inner) : DelegatingChatClien
                 _highestLimit = isLimitRefused ? request.MaxOutputTokens!.Value : _highestLimit;
                 return response;
             }
-            catch (ProviderException e) when (request is { UsesCompletionLimit: false, MaxOutputTokens: > 0 } && RefusesName(e.Fault))
+            catch (ProviderException e) when (request is { UsesCompletionLimit: false, MaxOutputTokens: > 0 } && OutputLimits.NeedsOtherName(e.Fault))
             {
                 request.UsesCompletionLimit = true;
             }
@@ -55,7 +54,4 @@ internal sealed class RefusalChatClient(IChatClient inner) : DelegatingChatClien
             }
         }
     }
-
-    private static bool RefusesName(ProviderFault fault) =>
-        OutputLimits.IsRefused(fault) && (fault.Code == "unsupported_parameter" || fault.Names("max_completion_tokens"));
 }

@@ -50,7 +50,7 @@ internal sealed class GatewayTransport(string name, ReflectionSettings settings,
 
         if (answer.Fault is { } fault)
         {
-            charge.Fail(fault is { Status: 0, Kind: FaultKind.Outage } ? StatusCodes.Status502BadGateway : fault.Status);
+            charge.Fail(fault is { Status: 0, Kind: FaultKind.Outage } ? fault with { Status = StatusCodes.Status502BadGateway } : fault);
         }
 
         return answer;

@@ -51,7 +51,7 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
         }
 
         // OpenAI's and Anthropic's clients otherwise retry every status from 500.
-        if (error.Status >= 500 && error.ToFault().Kind == FaultKind.Account)
+        if (error.Status >= 500 && ProviderFault.From(error).Kind == FaultKind.Account)
         {
             context.Response.Headers["x-should-retry"] = "false";
         }
