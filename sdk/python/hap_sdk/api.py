@@ -1929,7 +1929,7 @@ class PlaybookProgress(Record):
     unread: int
     """The number of corrected or failed runs that await a reflection."""
     skipped: int
-    """The number of corrections that expired unread, or that the model could not read."""
+    """The number of corrections that expired unread."""
     tokens: int
     """The tokens that reflection has spent on this UTC day."""
 
@@ -1997,6 +1997,15 @@ class PracticeGoal(Record):
     """A sentence that explains the recommendation."""
     failed: Optional[str]
     """The trajectory ID of a failed run to repair, or null if no run needs repair."""
+
+
+class PreparedLogin(Record):
+    """The settings of the next OAuth login for a remote MCP server."""
+
+    scopes: List[str]
+    """The scopes of the current login, and those that the server has demanded since."""
+    resource_metadata: Optional[str]
+    """The URL of the resource metadata that the server named when it rejected a request, or null."""
 
 
 class ProtocolTraffic(Record):
@@ -3389,6 +3398,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "agent.tools",
         "bridge.agentCard",
         "bridge.announceA2AAgent",
+        "bridge.prepareMCPLogin",
         "bridge.registerMCPServer",
         "bridge.storeMCPLogin",
         "circle.addRepository",

@@ -69,6 +69,7 @@ export const methods = {
   "agent.tools": true,
   "bridge.agentCard": true,
   "bridge.announceA2AAgent": true,
+  "bridge.prepareMCPLogin": true,
   "bridge.registerMCPServer": true,
   "bridge.settleMPP": "idempotencyKey",
   "bridge.storeMCPLogin": true,
@@ -239,6 +240,8 @@ export interface Api {
     agentCard(params: BridgeAgentCardParams, options?: CallOptions): Promise<AgentCard>
     /** Announces an A2A agent to an audience. Those peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
     announceA2AAgent(params: BridgeAnnounceA2AAgentParams, options?: CallOptions): Promise<AnnouncedAgent>
+    /** Returns the settings that the next OAuth login for a remote MCP server needs. 'hyperspace tools login' calls this method first. */
+    prepareMCPLogin(params: BridgePrepareMCPLoginParams, options?: CallOptions): Promise<PreparedLogin>
     /** Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded first. */
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
     /** Pays a session's debts for purchases on credit, on a chain on which the seller accepts Machine Payments Protocol (MPP) charges. These transfers count against the daily limit. If no debt can be paid, resends and pays the session's last unpaid HTTP 402 request, like micropayments.fetch. If nothing is owed, returns the payment status "none". */
@@ -664,6 +667,12 @@ export interface BridgeAnnounceA2AAgentParams {
   audience?: string | null | undefined
 }
 
+/** The parameters of bridge.prepareMCPLogin. */
+export interface BridgePrepareMCPLoginParams {
+  /** The server's URL: https://, or http:// on this machine. */
+  url: string
+}
+
 /** The parameters of bridge.registerMCPServer. */
 export interface BridgeRegisterMCPServerParams {
   /** The server address: stdio://COMMAND, or an http:// or https:// URL. */
@@ -722,7 +731,7 @@ export interface BridgeSettleMPPParams {
 export interface BridgeStoreMCPLoginParams {
   /** The server's URL: https://, or http:// on this machine. */
   url: string
-  /** An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer. The fields expiresIn, clientSecret and tokenEndpointAuthMethod are optional. */
+  /** An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer. The fields expiresIn, scope, clientSecret and tokenEndpointAuthMethod are optional. */
   login: Record<string, unknown>
 }
 
@@ -938,6 +947,8 @@ export interface LearningEndReflectionParams {
   status?: number | null | undefined
   /** The error code of the failed request, such as context_length_exceeded, if known. */
   code?: string | null | undefined
+  /** Whether the output limit ended the answer. The next prompt then has a higher limit. Default: false. */
+  cutOff?: boolean | null | undefined
 }
 
 /** The parameters of learning.feedback. */
@@ -3988,7 +3999,7 @@ export interface PlaybookProgress {
   rated: number
   /** The number of corrected or failed runs that await a reflection. */
   unread: number
-  /** The number of corrections that expired unread, or that the model could not read. */
+  /** The number of corrections that expired unread. */
   skipped: number
   /** The tokens that reflection has spent on this UTC day. */
   tokens: number
@@ -4054,6 +4065,14 @@ export interface PracticeGoal {
   why: string
   /** The trajectory ID of a failed run to repair, or null if no run needs repair. */
   failed: string | null
+}
+
+/** The settings of the next OAuth login for a remote MCP server. */
+export interface PreparedLogin {
+  /** The scopes of the current login, and those that the server has demanded since. */
+  scopes: string[]
+  /** The URL of the resource metadata that the server named when it rejected a request, or null. */
+  resourceMetadata: string | null
 }
 
 /** The traffic of one protocol. */

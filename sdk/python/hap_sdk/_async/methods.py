@@ -145,6 +145,15 @@ class BridgeMethods(Methods):
         }
         return await self._caller.call("bridge.announceA2AAgent", params, api.AnnouncedAgent)
 
+    async def prepare_mcp_login(self, url: str) -> api.PreparedLogin:
+        """Returns the settings that the next OAuth login for a remote MCP server needs. 'hyperspace tools login' calls this method
+        first.
+
+        url: The server's URL: https://, or http:// on this machine.
+        """
+        params = {"url": url}
+        return await self._caller.call("bridge.prepareMCPLogin", params, api.PreparedLogin)
+
     async def register_mcp_server(
         self,
         url: str,
@@ -259,7 +268,7 @@ class BridgeMethods(Methods):
 
         url: The server's URL: https://, or http:// on this machine.
         login: An object with token_type, access_token and obtained_at. To let the peer refresh the token, also include refresh_token,
-            client_id and authorization_server. The fields expires_in, client_secret and token_endpoint_auth_method are optional.
+            client_id and authorization_server. The fields expires_in, scope, client_secret and token_endpoint_auth_method are optional.
         """
         params = {"url": url, "login": login}
         return await self._caller.call("bridge.storeMCPLogin", params, api.StoredLogin)
@@ -584,6 +593,7 @@ class LearningMethods(Methods):
         error: Optional[str] = None,
         status: Optional[int] = None,
         code: Optional[str] = None,
+        cut_off: Optional[bool] = None,
     ) -> api.ReflectionResult:
         """Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has
         ended.
@@ -595,8 +605,18 @@ class LearningMethods(Methods):
         error: The provider's error, if the request failed. The peer only classifies it.
         status: The HTTP status of the failed request, if known.
         code: The error code of the failed request, such as context_length_exceeded, if known.
+        cut_off: Whether the output limit ended the answer. The next prompt then has a higher limit. Default: False.
         """
-        params = {"id": id, "answer": answer, "tokens": tokens, "inputTokens": input_tokens, "error": error, "status": status, "code": code}
+        params = {
+            "id": id,
+            "answer": answer,
+            "tokens": tokens,
+            "inputTokens": input_tokens,
+            "error": error,
+            "status": status,
+            "code": code,
+            "cutOff": cut_off,
+        }
         return await self._caller.call("learning.endReflection", params, api.ReflectionResult)
 
     async def feedback(
