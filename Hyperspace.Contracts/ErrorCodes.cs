@@ -89,6 +89,9 @@ public static class ErrorCodes
     /// <summary>A tool's MCP server, HTTP endpoint or A2A agent is unavailable.</summary>
     public const string BridgeFailed = "BRIDGE_FAILED";
 
+    /// <summary>A tool's or an import's server returned status 429, and waiting until the deadline cannot help. Nothing was run or paid.</summary>
+    public const string BackendLimited = "BACKEND_LIMITED";
+
     /// <summary>An MCP server is still starting. Retry after a short delay.</summary>
     public const string BridgeStarting = "BRIDGE_STARTING";
 

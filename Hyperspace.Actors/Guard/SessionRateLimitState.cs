@@ -16,7 +16,14 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
 
     // Retrying after a transient error, such as an unreachable peer, does not indicate a loop.
-    private static readonly string[] TransientErrorCodes = [ErrorCodes.PeerUnreachable, ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.RateLimited];
+    private static readonly string[] TransientErrorCodes =
+    [
+        ErrorCodes.PeerUnreachable,
+        ErrorCodes.Timeout,
+        ErrorCodes.PaymentPending,
+        ErrorCodes.RateLimited,
+        ErrorCodes.BackendLimited,
+    ];
 
     /// <summary>The initial state, with no recorded operations.</summary>
     public static SessionRateLimitState Empty { get; } = new(DateTimeOffset.UnixEpoch, 0, null, 0);

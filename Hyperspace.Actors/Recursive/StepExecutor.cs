@@ -379,6 +379,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         using var held = turn;
         var carried = await messages.SelectLessonsAsync(state, step, worker, selected?.Definition).ConfigureAwait(false);
+        var stepTimeout = step.Step.Timeout ?? (state.Begun.Request.HasDeadline ? remaining : TaskLimits.StandstillTimeout);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, timeout)
         {
             Lessons = carried?.Lessons,
@@ -388,6 +389,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             IsTaskStep = true,
             RequiresCompleteResult = true,
             Waiting = CallWaiting.Never,
+            MaxWait = stepTimeout < remaining ? stepTimeout : remaining,
             Scope = state.Begun.Request.ForStep(step.Step).Scope,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.

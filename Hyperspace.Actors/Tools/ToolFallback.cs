@@ -91,7 +91,7 @@ public sealed class ToolFallback(
             var isUnavailable = TurnOutcomes.IsUnavailable(attempt.Refusal?.Code);
 
             // An answer is no success until the caller judges it.
-            if (isUnavailable || IsUseless(result, call))
+            if ((isUnavailable && attempt.Refusal!.Code != ErrorCodes.BackendLimited) || IsUseless(result, call))
             {
                 await RecordFailureAsync(call, query).ConfigureAwait(false);
             }

@@ -369,6 +369,9 @@ public static class ToolCommands
         /// <summary>The conditions in which the call waits, unpaid, instead of failing.</summary>
         public CallWaiting Waiting { get; init; }
 
+        /// <summary>The time for which a step waits for a server that returns status 429, over all its calls. If null, the timeout applies.</summary>
+        public TimeSpan? MaxWait { get; init; }
+
         /// <summary>Whether the caller cannot read stored files, so that a seller must refund a result whose files are too large to embed.</summary>
         public bool NeedsInlineFiles { get; init; }
 

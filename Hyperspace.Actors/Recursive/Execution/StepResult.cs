@@ -71,6 +71,12 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return FromSuccess(result, step.OutputSchema, cost);
         }
 
+        // A repeated call recovers the outcome of a wait as a result.
+        if (TurnOutcomes.OfResult(result) == TurnOutcome.Limited)
+        {
+            return From(ErrorText.Parse(result.Error!), zero);
+        }
+
         // Another worker would spend its time on an equally large output.
         if (result.Error is { } error && ErrorText.HasCode(error, ErrorCodes.TooLarge))
         {

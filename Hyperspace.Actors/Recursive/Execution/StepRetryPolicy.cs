@@ -89,7 +89,7 @@ internal static class StepRetryPolicy
     public static bool MayWait(StepState step, string code) =>
         TurnOutcomes.OfRefusal(code) switch
         {
-            TurnOutcome.Declined => false,
+            TurnOutcome.Declined or TurnOutcome.Limited => false,
             TurnOutcome.Outdated => !step.IsPinned || ReleasesAnswer(step, code),
             _ => true,
         };

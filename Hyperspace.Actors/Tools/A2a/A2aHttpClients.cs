@@ -1,5 +1,6 @@
 using System.Net;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;
@@ -36,6 +37,6 @@ internal sealed class A2aHttpClients : IDisposable
         handler.ConnectTimeout = TimeSpan.FromSeconds(10);
         handler.PooledConnectionLifetime = TimeSpan.FromMinutes(5);
         handler.MaxResponseHeadersLength = 64;
-        return new HttpClient(new SameOriginRedirectHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        return new HttpClient(new RateLimitHandler(new SameOriginRedirectHandler(handler))) { Timeout = Timeout.InfiniteTimeSpan };
     }
 }

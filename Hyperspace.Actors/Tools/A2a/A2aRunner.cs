@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -188,6 +189,7 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
         A2aAgentResponse? current = null;
         try
         {
+            using var running = BeginPolling(cancellationToken);
             current = await PollAsync(client, known.Id, cancellationToken).ConfigureAwait(false);
         }
         finally
@@ -244,6 +246,7 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
 
             async Task<A2aAgentResponse?> SendAsync()
             {
+                RateLimitScope.Current?.Reset();
                 var sending = SendAndStreamAsync(client, call with { Message = message }, task, cancellationToken);
                 if (answeredId is not null && !variant.Streams)
                 {
@@ -294,9 +297,13 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
 
     private async Task<A2aAgentResponse> FinishAsync(A2aClient client, A2aAgentResponse response, A2aTaskTracker task, CancellationToken cancellationToken)
     {
+        using var running = BeginPolling(cancellationToken);
         response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
         return response.LacksReply ? await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false) : response;
     }
+
+    // The agent has accepted the task, so a poll waits for a busy server as long as the call lasts.
+    private RateLimitScope BeginPolling(CancellationToken cancellationToken) => new(MaxRunDuration, time, cancellationToken);
 
     /// <summary>Reports a task's progress until a blocking request has ended.</summary>
     private async Task PollProgressAsync(A2aClient client, string id, A2aTaskTracker task, Task request)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -61,7 +62,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
 
     // Older agents serve their card only at the second path.
     private static readonly string[] WellKnownPaths = ["/.well-known/agent-card.json", "/.well-known/agent.json"];
-    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromMinutes(1);
     private static readonly Dictionary<string, string> NoHeaders = [];
 
     /// <summary>Reads the card of the A2A agent that is being registered with this peer. The result contains either the card or a refusal.</summary>
@@ -73,7 +74,13 @@ internal sealed class AgentCardReader(A2aHttpClients http)
         }
 
         using var timeout = new CancellationTokenSource(FetchTimeout, RealTime.Clock);
+        using var limits = new RateLimitScope(FetchTimeout, RealTime.Clock, timeout.Token);
         var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
+        if (json is null && limits.HasFailed)
+        {
+            return new(command, Json: "", Profile: null, IsUntrusted: false, limits.Limit!.ToRefusal(RealTime.Clock.GetUtcNow()));
+        }
+
         if (json is null)
         {
             return Refuse(command, ErrorCodes.BridgeFailed, $"No agent card was found: {reason}. Pass the card's JSON or its exact URL.");
@@ -147,7 +154,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
             ? [url]
             : [.. WellKnownPaths.Select(path => new Uri(url.GetLeftPart(UriPartial.Path).TrimEnd('/') + path)), url];
         var reasons = new List<string>();
-        foreach (var candidate in candidates)
+        foreach (var candidate in candidates.TakeWhile(_ => RateLimitScope.Current is not { HasFailed: true }))
         {
             var at = candidate.GetOriginAndPath();
             try

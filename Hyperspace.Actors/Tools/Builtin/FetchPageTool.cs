@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -29,6 +30,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     private const int MaxHeaderKilobytes = 64;
     private const int CharsetScanBytes = 1024;
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxBusyWait = FetchTimeout / 2;
 
     private readonly Lazy<HttpClient> _publicOnly = new(() => CreateClient(new SocketsHttpHandler { ConnectCallback = PublicAddresses.ConnectAsync }));
     private readonly Lazy<HttpClient> _unrestricted = new(() => CreateClient(new SocketsHttpHandler()));
@@ -81,6 +83,9 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     public async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(Uri url, bool allowPrivate, CancellationToken cancellationToken)
     {
         using var timeout = new TimedCancellation(FetchTimeout, RealTime.Clock, cancellationToken);
+
+        // Some sites answer every program with status 429, so a page does not wait for the whole call.
+        using var limits = new RateLimitScope(MaxBusyWait, RealTime.Clock, timeout.Token);
         try
         {
             var client = allowPrivate ? _unrestricted.Value : _publicOnly.Value;
@@ -126,7 +131,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
 
         // Do not send the caller's trace context to third-party sites.
         handler.ActivityHeadersPropagator = null;
-        var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        var client = new HttpClient(new RateLimitHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan };
         client.DefaultRequestHeaders.UserAgent.ParseAdd("hyperspace-fetch-page/1");
         client.DefaultRequestHeaders.Accept.ParseAdd("text/html, application/xhtml+xml, text/plain;q=0.9, application/json;q=0.8");
         return client;

@@ -139,15 +139,18 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
                 return await Reservation.ReleaseAsync(denied).ConfigureAwait(false);
             }
 
+            var limited = new RateLimitedRun(Name, call, RemainingWait, Services.Peer.Time) { IsTaskStep = Command.IsTaskStep };
             if (reader is not null)
             {
-                var tokens = runner.StreamAsync(tool.Definition, configuration, parameters, call, limit);
+                var tokens = limited.StreamAsync(runner.StreamAsync(tool.Definition, configuration, parameters, call, limit), limit);
                 return await DeliverAsync(tokens, reader, free).ConfigureAwait(false);
             }
 
             var configured = tool with { Provider = tool.Provider with { Configuration = configuration } };
             var sent = runner.WithCaller(parameters, Services.Catalog.Self);
-            var run = await FileCalls.RunAsync(Services.Files.Store, Services.Catalog, configured, sent, call, limit).ConfigureAwait(false);
+            var run = await limited
+                .RunAsync(() => FileCalls.RunAsync(Services.Files.Store, Services.Catalog, configured, sent, call, limit), limit)
+                .ConfigureAwait(false);
             if (run.IsUnsent)
             {
                 return await DeferUnrunAsync(run).ConfigureAwait(false);
@@ -167,10 +170,15 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     }
 
     /// <summary>Passes tokens on until the tool ends or fails, or the recipient is gone. Then records the result.</summary>
-    private async Task<InvocationResult> DeliverAsync(IAsyncEnumerable<ToolToken> tokens, TokenRecipient recipient, Amount free)
+    private async Task<Reply<InvocationResult>> DeliverAsync(IAsyncEnumerable<ToolToken> tokens, TokenRecipient recipient, Amount free)
     {
         await foreach (var token in tokens.ConfigureAwait(false))
         {
+            if (token.Unrun is { } unrun)
+            {
+                return await DeferUnrunAsync(unrun).ConfigureAwait(false);
+            }
+
             if (token.Error is not null)
             {
                 return await CommitAsync(recipient.End(token.Error), free).ConfigureAwait(false);

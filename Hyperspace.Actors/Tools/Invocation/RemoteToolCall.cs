@@ -516,6 +516,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
     private void RateOutcome(Purchase purchase, PaymentStatus? payment, ToolOutcome outcome)
     {
+        // Work that neither ran nor paid says nothing about its seller.
+        if (outcome is { Ok: false, NotRun: true } && payment is { Cost.IsZero: true })
+        {
+            return;
+        }
+
         if (outcome.Ok && !ErrorObject.IsFailure(outcome.Content))
         {
             purchase.ReportSuccess(payment);
@@ -598,6 +604,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price, HasNoRefunds: !_expectsRefunds)) : null,
             ToEnd = Command.IdempotencyKey is not null,
             Renews = Command.IsTaskStep,
+            MaxWaitMs = Command.MaxWait is null ? 0 : (ulong)RemainingWait.TotalMilliseconds,
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,

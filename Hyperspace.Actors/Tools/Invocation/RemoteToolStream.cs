@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -75,6 +76,11 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         if (isEmpty && (Declined is not null || purchase.Failure.IsUnsent) && CanWait(purchase, error!))
         {
             return await DeferOrReleaseAsync(purchase, error!).ConfigureAwait(false);
+        }
+
+        if (isEmpty && error?.Code == ErrorCodes.BackendLimited)
+        {
+            return await DeferUnrunAsync(ToolRunResult.Failure(error.Code, error.Message)).ConfigureAwait(false);
         }
 
         RateSeller(purchase, payment, error, isEmpty);
@@ -164,7 +170,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
                     break;
                 case { Ended: { } ended }:
                     purchase.Receipt = ended.ServiceReceipt;
-                    return (ended.Ok ? null : ParseError(Truncation.ToLength(ended.Error, MaxErrorLength)), ended.CostMicro);
+                    return (ended.Ok ? null : ParseError(ended), ended.CostMicro);
                 case { Refused: not null } or { PaymentRequired: not null }:
                     return (Decline(frame.Refused ?? new() { Code = ErrorCodes.PaymentRequired, Message = "The tool is not free. Discover it again." }), 0);
             }
@@ -199,6 +205,11 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
     private Refusal OverBudget() =>
         new(ErrorCodes.BudgetExceeded, $"The next token exceeds the stream's limit of {Terms.MaxCost}. To receive more, raise maxCost.");
 
-    private static Refusal ParseError(string error) =>
-        ErrorText.Parse(error) is { Code: ErrorCodes.ToolFailed or ErrorCodes.StrangerQuotaExceeded } known ? known : new(ErrorCodes.ToolFailed, error);
+    private Refusal ParseError(ToolStreamEnded ended)
+    {
+        var text = Truncation.ToLength(ended.Error, MaxErrorLength);
+        var error = ErrorText.Parse(text);
+        var isUnrun = error.Code == ErrorCodes.BackendLimited && reader.Count == 0 && ended.CostMicro == 0;
+        return isUnrun || error.Code is ErrorCodes.ToolFailed or ErrorCodes.StrangerQuotaExceeded ? error : new(ErrorCodes.ToolFailed, text);
+    }
 }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -85,6 +86,9 @@ internal abstract class ToolCall : IDisposable
     protected bool IsCanceling { get; set; }
 
     protected TimeSpan RemainingTime => TimeSpan.FromTicks(Math.Max(0, (Command.Timeout - Elapsed).Ticks));
+
+    /// <summary>The time for which the call can still wait for a server that returns status 429.</summary>
+    protected TimeSpan RemainingWait => TimeSpan.FromTicks(Math.Max(0, ((Command.MaxWait ?? Command.Timeout) - Elapsed).Ticks));
 
     /// <summary>Whether most of a token's deadline of under a minute has passed. One tenant's haste must not exclude a seller for all.</summary>
     protected bool IsCutShort => Command is { Scope.TokenId: not null, Timeout.TotalMinutes: < 1 } && RemainingTime < Elapsed;
@@ -265,7 +269,16 @@ internal abstract class ToolCall : IDisposable
     /// <summary>Frees the key of an accepted call that did not reach its tool and has cost nothing, so that it can wait or go to another provider.</summary>
     protected async Task<Refusal> DeferUnrunAsync(ToolRunResult run)
     {
-        var deferred = Defer(new(ErrorCodes.PeerUnreachable, $"{ErrorText.Parse(run.Error!).Message} Nothing was run or paid."));
+        var error = ErrorText.Parse(run.Error!);
+        if (error.Code == ErrorCodes.BackendLimited)
+        {
+            // The call has already waited at its server for as long as that could help.
+            EndTurn(TurnOutcome.Limited);
+            var ended = Aborted.IsCompleted ? Append(TimedOut(), "Nothing was run or paid.") : error with { Data = RateLimit.ToErrorData(run.RetryAfter) };
+            return await Reservation.ReleaseAsync(ended with { IsUnsent = true }).ConfigureAwait(false);
+        }
+
+        var deferred = Defer(error.Code == ErrorCodes.RateLimited ? error : new(ErrorCodes.PeerUnreachable, $"{error.Message} Nothing was run or paid."));
         await Reservation.WithdrawAsync().ConfigureAwait(false);
         return deferred;
     }

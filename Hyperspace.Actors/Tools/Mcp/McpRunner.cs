@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
@@ -73,6 +74,9 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         var config = McpToolConfiguration.Parse(configuration);
         var buyer = GetBuyer(caller);
         var (connection, refusal) = await ResolveAsync(servers.Find(config.Server), definition, config, buyer, cancellationToken).ConfigureAwait(false);
+
+        // The run waits for a busy server.
+        refusal = refusal?.Code == ErrorCodes.BackendLimited ? null : refusal;
         if (buyer is null || config.IsStateless || connection is not { HasSession: true })
         {
             return refusal;
@@ -184,6 +188,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
 
             try
             {
+                RateLimitScope.Current?.Reset();
                 var response = await connection.CallAsync(request.Config.Tool, request.Parameters, request.OnProgress, cancellationToken).ConfigureAwait(false);
                 var links = await connection.ReadLinksAsync(response, cancellationToken).ConfigureAwait(false);
                 var isWrapped = connection.Tools.GetValueOrDefault(request.Config.Tool)?.WrapsResult == true;
@@ -247,6 +252,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         refusal.Code switch
         {
             ErrorCodes.LoginRequired when buyer is null => refusal,
+            ErrorCodes.BackendLimited => refusal,
             ErrorCodes.BridgeStarting => refusal with { Message = "This tool's MCP server is still starting. Try again shortly." },
             _ => new Refusal(
                 ErrorCodes.BridgeFailed,
@@ -281,12 +287,9 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             return (null, ForCaller(refusal!, buyer));
         }
 
-        if (!await connection.RefreshAsync(cancellationToken).ConfigureAwait(false))
+        if (await server.RefreshAsync(connection, cancellationToken).ConfigureAwait(false) is { } unlisted)
         {
-            return (
-                null,
-                new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.")
-            );
+            return (null, unlisted);
         }
 
         var mismatch = CheckDefinition(connection, definition, config, buyer);

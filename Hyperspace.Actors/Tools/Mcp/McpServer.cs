@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
@@ -35,6 +36,9 @@ internal sealed class McpServer(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
+    // The time after the end of a limit within which the tools have been requested again.
+    private static readonly TimeSpan MaxListDelay = TimeSpan.FromSeconds(10);
+
     // Not cached for a login, whose tokens are renewed.
     private CredentialMask? _mask;
     private readonly Lock _gate = new();
@@ -48,6 +52,11 @@ internal sealed class McpServer(
     private bool _requiresCredentials;
     private int _failures;
     private DateTimeOffset _retryAt;
+
+    // The latest limit that a handshake or a list has met. The task completes when the current handshake meets its first.
+    private volatile RateLimit? _limit;
+    private TaskCompletionSource _limited = new();
+    private bool _hasFailedByLimit;
 
     /// <summary>The server's connection settings.</summary>
     public McpServerSpec Spec => spec;
@@ -111,13 +120,58 @@ internal sealed class McpServer(
     /// <summary>Masks the server's credentials in text that the server produced.</summary>
     public string Redact(string text) => CreateMask().Apply(text);
 
-    /// <summary>Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable.</summary>
+    /// <summary>
+    /// Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable. The current <see cref="RateLimitScope"/> sets
+    /// the time to wait for a server that returns status 429.
+    /// </summary>
     /// <param name="timeout">The maximum time to wait for the server to start.</param>
     /// <param name="ignoreBackoff">Whether to start the server even during the backoff after a failure.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the server's startup.</param>
     public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(TimeSpan timeout, bool ignoreBackoff, CancellationToken cancellationToken)
     {
+        while (true)
+        {
+            var (connection, refusal) = await TryConnectAsync(timeout, ignoreBackoff, cancellationToken).ConfigureAwait(false);
+            if (refusal?.Code != ErrorCodes.BackendLimited || !await TryPauseAsync(cancellationToken).ConfigureAwait(false))
+            {
+                return (connection, refusal);
+            }
+        }
+    }
+
+    /// <summary>Updates a connection's tool list if it is due. Returns a refusal if the server reported a change and the new list is unavailable.</summary>
+    public async Task<Refusal?> RefreshAsync(McpConnection connection, CancellationToken cancellationToken)
+    {
+        while (!await TryRefreshAsync(connection, cancellationToken).ConfigureAwait(false))
+        {
+            if (_limit is not { } limit || limit.RetryAt + MaxListDelay < time.GetUtcNow())
+            {
+                return new(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.");
+            }
+
+            if (!await TryPauseAsync(cancellationToken).ConfigureAwait(false))
+            {
+                return CreateLimitRefusal();
+            }
+        }
+
+        return null;
+    }
+
+    // The cached list usually stays valid, so the request does not wait for a busy server.
+    private async Task<bool> TryRefreshAsync(McpConnection connection, CancellationToken cancellationToken)
+    {
+        using var once = new RateLimitScope(TimeSpan.Zero, time, cancellationToken) { OnLimited = limit => _limit = limit };
+        return await connection.RefreshAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<bool> TryPauseAsync(CancellationToken cancellationToken) =>
+        RateLimitScope.Current is { } scope && await scope.TryPauseAsync(_limit!, cancellationToken).ConfigureAwait(false);
+
+    private async Task<(McpConnection? Connection, Refusal? Refusal)> TryConnectAsync(TimeSpan timeout, bool ignoreBackoff, CancellationToken cancellationToken)
+    {
         Task opening;
+        Task limited;
         lock (_gate)
         {
             if (_connection is { IsAlive: true } live)
@@ -140,16 +194,18 @@ internal sealed class McpServer(
                 var broken = _connection;
                 _connection = null;
                 _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed, OnCancelFailed, OnChallenge);
-                _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
+                _limited = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _opening = Task.Run(() => OpenAsync(_handshake, broken, _limited), CancellationToken.None);
                 _opening.OnFailure(e => warn($"Failed to start the MCP server {spec.Label}: {Redact(e.Message)}"));
             }
 
             opening = _opening;
+            limited = _limited.Task;
         }
 
         try
         {
-            await opening.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
+            await Task.WhenAny(opening, limited).Unwrap().WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -158,7 +214,12 @@ internal sealed class McpServer(
 
         lock (_gate)
         {
-            return _connection is { } connection ? (connection, null) : (null, CreateRefusal("Check its command or URL."));
+            if (_connection is { } connection)
+            {
+                return (connection, null);
+            }
+
+            return (null, opening.IsCompleted ? CreateRefusal("Check its command or URL.") : CreateLimitRefusal());
         }
     }
 
@@ -174,17 +235,22 @@ internal sealed class McpServer(
         {
             lock (_gate)
             {
-                return refusal!.Code == ErrorCodes.BridgeStarting
+                return refusal!.Code == ErrorCodes.BridgeStarting || (refusal.Code == ErrorCodes.BackendLimited && _limit!.IsBusy)
                     ? new McpServerStatus(name, StartingFor: _handshake!.Elapsed)
                     : new McpServerStatus(name, _lastError, _requiresCredentials) { LoginCommand = login?.Command };
             }
         }
 
         using var limit = new CancellationTokenSource(CheckTimeout, time);
+        using var once = new RateLimitScope(TimeSpan.Zero, time, limit.Token);
         try
         {
             await connection.RelistAsync(limit.Token).ConfigureAwait(false);
             return new McpServerStatus(name) { MissingSandboxReason = MissingSandboxReason };
+        }
+        catch (Exception e) when (McpServerPool.IsServerFailure(e) && once.Limit is { IsBusy: true })
+        {
+            return new McpServerStatus(name);
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
@@ -239,14 +305,15 @@ internal sealed class McpServer(
         }
 
         using var limit = new CancellationTokenSource(CheckTimeout, time);
+        using var once = new RateLimitScope(TimeSpan.Zero, time, limit.Token);
         try
         {
             await connection.RelistAsync(limit.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
-            // A slow server keeps its session and the state in it.
-            if (!limit.IsCancellationRequested)
+            // A slow or busy server keeps its session and the state in it.
+            if (!limit.IsCancellationRequested && once.Limit is null)
             {
                 await DropAsync(connection).ConfigureAwait(false);
             }
@@ -276,10 +343,19 @@ internal sealed class McpServer(
         _stopping.Dispose();
     }
 
-    private Refusal CreateRefusal(string advice) =>
-        _requiresCredentials && !spec.HasAuthorizationHeader
+    private Refusal CreateRefusal(string advice)
+    {
+        if (_hasFailedByLimit)
+        {
+            return CreateLimitRefusal();
+        }
+
+        return _requiresCredentials && !spec.HasAuthorizationHeader
             ? new Refusal(ErrorCodes.LoginRequired, _lastError)
             : new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable. {advice} Last error: {_lastError}");
+    }
+
+    private Refusal CreateLimitRefusal() => _limit!.ToRefusal(time.GetUtcNow());
 
     private string DescribeStartup()
     {
@@ -290,7 +366,7 @@ internal sealed class McpServer(
                 + $"The process is running and may be downloading dependencies.{stderrNote}";
     }
 
-    private async Task OpenAsync(McpServerHandshake handshake, McpConnection? broken)
+    private async Task OpenAsync(McpServerHandshake handshake, McpConnection? broken, TaskCompletionSource limited)
     {
         await previous.ConfigureAwait(false);
         if (broken is not null)
@@ -309,6 +385,17 @@ internal sealed class McpServer(
             spec.Command is null ? $"Connecting to the MCP server at {spec.Label}" : $"Starting the MCP server {spec.Label}, which may download dependencies",
             () => Redact(handshake.StderrTail)
         );
+
+        // The connection's background requests inherit this scope, instead of that of the call that started the handshake.
+        using var requests = new RateLimitScope(McpServerSpec.StartupTimeout, time, linked.Token)
+        {
+            Partition = "",
+            OnLimited = met =>
+            {
+                _limit = met;
+                limited.TrySetResult();
+            },
+        };
         try
         {
             var connection = await handshake.OpenAsync(linked.Token).ConfigureAwait(false);
@@ -318,9 +405,25 @@ internal sealed class McpServer(
                 _failures = 0;
             }
         }
+        catch (Exception e) when (McpServerPool.IsServerFailure(e) && requests.HasFailed)
+        {
+            OnOpenLimited(requests.Limit!);
+        }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
             OnOpenFailed(e, hasTimedOut: limit.IsCancellationRequested);
+        }
+    }
+
+    // Status 429 is no failure of the server, so its tools stay offered.
+    private void OnOpenLimited(RateLimit limit)
+    {
+        lock (_gate)
+        {
+            _hasFailedByLimit = true;
+            _requiresCredentials = false;
+            _lastError = CreateLimitRefusal().Message;
+            _retryAt = limit.IsBusy ? limit.RetryAt : time.GetUtcNow() + MaxListDelay;
         }
     }
 
@@ -331,6 +434,7 @@ internal sealed class McpServer(
         lock (_gate)
         {
             _lastError = Redact(hasTimedOut ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message);
+            _hasFailedByLimit = false;
             _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);
             _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, _failures)));
             _failures++;

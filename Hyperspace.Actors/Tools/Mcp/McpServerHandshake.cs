@@ -1,4 +1,5 @@
 using System.Net;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
@@ -63,7 +64,7 @@ internal sealed class McpServerHandshake(
             {
                 last = e;
                 failures.Add(DescribeFailure(e, login));
-                if (!ShouldTryNextHandshake(e))
+                if (!ShouldTryNextHandshake(e) || RateLimitScope.Current is { HasFailed: true })
                 {
                     break;
                 }
@@ -142,7 +143,7 @@ internal sealed class McpServerHandshake(
             AutomaticDecompression = DecompressionMethods.All,
             ConnectTimeout = ConnectTimeout,
         };
-        return new McpDestinationHandler(server, new ContentLengthHandler(new SameOriginRedirectHandler(sockets)));
+        return new McpDestinationHandler(server, new ContentLengthHandler(new RateLimitHandler(new SameOriginRedirectHandler(sockets))));
     }
 
     /// <summary>Returns a description of a failure for the operator.</summary>

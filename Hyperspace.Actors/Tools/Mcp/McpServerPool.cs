@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
@@ -143,6 +144,7 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
             return (null, new Refusal(ErrorCodes.Conflict, "The MCP server was removed during registration. Register it again."));
         }
 
+        using var limits = new RateLimitScope(timeout, time, cancellationToken);
         var wasConnected = server.IsConnected;
         var (connection, refusal) = await server.ConnectAsync(timeout, ignoreBackoff: true, cancellationToken).ConfigureAwait(false);
         if (connection is null || !wasConnected)
@@ -154,6 +156,10 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         {
             await connection.RelistAsync(cancellationToken).ConfigureAwait(false);
             return (connection, null);
+        }
+        catch (Exception e) when (IsServerFailure(e) && limits.HasFailed)
+        {
+            return (null, limits.Limit!.ToRefusal(time.GetUtcNow()));
         }
         catch (Exception e) when (IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {

@@ -32,6 +32,9 @@ internal enum TurnOutcome
 
     /// <summary>The work did not run, because the provider does not accept this peer's payment.</summary>
     Declined,
+
+    /// <summary>The work did not run, because the provider's server returned status 429 for longer than the work could wait.</summary>
+    Limited,
 }
 
 /// <summary>Classifies the responses of providers, for calls, fallbacks, steps and model requests alike (ADR-0130).</summary>
@@ -55,6 +58,7 @@ public static class TurnOutcomes
             ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired or ErrorCodes.PaymentInsufficient or ErrorCodes.ToolNotFound => TurnOutcome.Outdated,
             ErrorCodes.BridgeFailed => TurnOutcome.Broken,
             ErrorCodes.StrangerQuotaExceeded or ErrorCodes.ChannelRefused or ErrorCodes.PaymentOverDeposit => TurnOutcome.Declined,
+            ErrorCodes.BackendLimited => TurnOutcome.Limited,
             _ => TurnOutcome.Unused,
         };
 
@@ -62,7 +66,13 @@ public static class TurnOutcomes
     internal static TurnOutcome? OfDeferral(string? code) => OfRefusal(code) is (TurnOutcome.Busy or TurnOutcome.Absent) and var outcome ? outcome : null;
 
     /// <summary>Returns the outcome of a call that its provider accepted.</summary>
-    internal static TurnOutcome OfResult(InvocationResult result) => result.IsLost ? TurnOutcome.Unused : OfRun(result.Ok, result.IsRejected);
+    internal static TurnOutcome OfResult(InvocationResult result) =>
+        result switch
+        {
+            { IsLost: true } => TurnOutcome.Unused,
+            { Cost.IsZero: true, Error: { } error } when ErrorText.HasCode(error, ErrorCodes.BackendLimited) => TurnOutcome.Limited,
+            _ => OfRun(result.Ok, result.IsRejected),
+        };
 
     /// <summary>Returns the outcome of work that ran.</summary>
     internal static TurnOutcome OfRun(bool ok, bool isRejected) =>

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -23,6 +24,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
     // An entry is collected together with its tool.
     private static readonly ConditionalWeakTable<string, Endpoint> Endpoints = [];
 
+    private readonly RateLimitQueue _rateLimits = new();
     private readonly HttpClient _client = new(
         new SocketsHttpHandler
         {
@@ -87,10 +89,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
         CancellationToken cancellationToken
     )
     {
-        using var request = CreateRequest(definition, configuration, parameters, call);
         try
         {
-            using var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+            using var response = await SendAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
             using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             if (await BoundedReader.ReadAsync(body, ToolLimits.MaxResultBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
             {
@@ -137,9 +138,8 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        using var request = CreateRequest(definition, configuration, parameters, call);
-        request.Headers.Accept.ParseAdd("text/event-stream");
-        using var response = await SendAsync(request, cancellationToken).ConfigureAwait(false);
+        using var response = await NullIfUnreachableAsync(SendAsync(definition, configuration, parameters, call, cancellationToken, "text/event-stream"))
+            .ConfigureAwait(false);
         if (response is not { IsSuccessStatusCode: true })
         {
             yield return new ToolToken(
@@ -195,15 +195,35 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<HttpResponseMessage?> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    private static async Task<HttpResponseMessage?> NullIfUnreachableAsync(Task<HttpResponseMessage> sending)
     {
         try
         {
-            return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+            return await sending.ConfigureAwait(false);
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (FailureReasons.IsHttpFailure(e))
         {
             return null;
+        }
+    }
+
+    private Task<HttpResponseMessage> SendAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken,
+        string? accept = null
+    )
+    {
+        return _rateLimits.SendAsync(GetEndpoint(configuration).Url, SendOnceAsync, cancellationToken);
+
+        // Each try is signed again, because a server rejects old signatures.
+        async Task<HttpResponseMessage> SendOnceAsync()
+        {
+            using var request = CreateRequest(definition, configuration, parameters, call);
+            request.Headers.Accept.ParseAdd(accept);
+            return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
         }
     }
 

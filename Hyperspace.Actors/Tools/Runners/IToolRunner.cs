@@ -81,6 +81,9 @@ internal sealed record ToolToken(string Text, string? Error = null)
 {
     /// <inheritdoc cref="ToolRunResult.Backend"/>
     public BackendStatus Backend { get; init; }
+
+    /// <summary>The result of a stream that its server's rate limit kept from starting, or null.</summary>
+    public ToolRunResult? Unrun { get; init; }
 }
 
 /// <summary>The tool runners, keyed by provider type.</summary>

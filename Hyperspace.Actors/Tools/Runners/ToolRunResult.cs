@@ -44,8 +44,11 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <inheritdoc cref="Contracts.Tools.InvocationResult.RelaysStranger"/>
     public bool RelaysStranger { get; init; }
 
-    /// <summary>Whether the tool's server refused the connection, so that the tool has certainly not run.</summary>
+    /// <summary>Whether the tool's server refused the connection or returned status 429, so that the tool has certainly not run.</summary>
     public bool IsUnsent { get; init; }
+
+    /// <summary>The time after which a busy server may accept the call, or null.</summary>
+    public TimeSpan? RetryAfter { get; init; }
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
@@ -116,6 +119,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         {
             Blocks = blocks,
             IsRejected = outcome.Rejected,
+            RetryAfter = outcome.RetryAfterS > 0 ? TimeSpan.FromSeconds(outcome.RetryAfterS) : null,
             RunId = outcome.RunId.Length is > 0 and <= MaxRunIdLength ? outcome.RunId : null,
             RelaysStranger = outcome.RelaysStranger,
             TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
@@ -154,6 +158,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             Error = Error ?? "",
             Rejected = IsRejected || ErrorText.HasCode(Error ?? "", ErrorCodes.InvalidParams),
             NotRun = IsUnsent,
+            RetryAfterS = (uint)(RetryAfter?.TotalSeconds ?? 0),
             RunId = RunId ?? "",
             RelaysStranger = RelaysStranger,
             Blocks = { Blocks },

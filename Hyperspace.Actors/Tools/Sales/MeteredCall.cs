@@ -47,6 +47,11 @@ internal static class MeteredCall
         {
             await foreach (var token in run(stop.Token).ConfigureAwait(false))
             {
+                if (token.Unrun is { } unrun)
+                {
+                    return unrun;
+                }
+
                 error = token.Error;
                 bytes += Encoding.UTF8.GetByteCount(token.Text);
                 isTruncated = error is null && (tokens.Count == GetMaxTokens(tool) || bytes > MaxTextBytes);

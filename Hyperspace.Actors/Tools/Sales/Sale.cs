@@ -468,16 +468,25 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             Caller = order.Caller is null ? WorkCaller.Stranger with { Peer = Key.Caller } : WorkCaller.FromWire(Key.Caller, order.Readers),
         };
         var parameters = runner.WithCaller(Parameters, order.Caller);
-        var run = await FileCalls.RunAsync(seller.Files, seller.Catalog, Tool, parameters, call, stop).ConfigureAwait(false);
+        var run = await Limit(call).RunAsync(() => FileCalls.RunAsync(seller.Files, seller.Catalog, Tool, parameters, call, stop), stop).ConfigureAwait(false);
         await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
         return run;
+    }
+
+    // As for a slot, an HTTP buyer waits for at most half of the time until its payment expires.
+    private RateLimitedRun Limit(PricedCall call)
+    {
+        var maxWait = order.WaitsUntil - Time.GetUtcNow() ?? payment.GetTimeLeft(2 * QueueLimits.HttpWaitTimeout) / 2;
+        var maxDuration = seller.GetMaxDuration(order);
+        return new(order.Name, call, maxWait < maxDuration ? maxWait : maxDuration, Time) { IsTaskStep = order.Renews };
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
     {
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
-        await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))
+        var tokens = runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop);
+        await foreach (var token in Limit(call).StreamAsync(tokens, stop).ConfigureAwait(false))
         {
             await ObserveBackendAsync(token.Backend, token.Error).ConfigureAwait(false);
             yield return token;

@@ -48,6 +48,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     /// <summary>Whether the caller repeats the order for as long as it waits for the result, as a task's step does.</summary>
     public bool Renews { get; init; }
 
+    /// <summary>The time until which a calling peer waits for a server that returns status 429, or null for an HTTP client.</summary>
+    public DateTimeOffset? WaitsUntil { get; init; }
+
     /// <summary>Whether the order cancels an earlier call with the same ID.</summary>
     public bool Cancels { get; init; }
 

@@ -100,6 +100,7 @@ internal sealed class ToolRpc(Seller seller)
             RelayRoom = call.RelayRoom,
             RunsToEnd = request.ToEnd,
             Renews = request.Renews,
+            WaitsUntil = request.MaxWaitMs > 0 ? seller.Peer.Time.GetUtcNow().AddMilliseconds(Math.Min(request.MaxWaitMs, int.MaxValue)) : call.Deadline,
             Cancels = request.Cancel,
             KeepsChargedRun = request.KeepIfCharged,
             RequiresCompleteResult = request.CompleteOnly,
@@ -179,7 +180,7 @@ internal sealed class ToolRpc(Seller seller)
         var request = Parse(call.Payload, ToolStreamRequest.Parser, r => r.RequestId);
         using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
         var found = await seller.FindAsync(request.Tool, request.Params, streams: true, call.Caller, stop).ConfigureAwait(false);
-        var order = WithAgreedPrice(found, request.Agreed);
+        var order = WithAgreedPrice(found, request.Agreed) with { WaitsUntil = call.Deadline };
         if (!order.Price.IsZero && request.Voucher is null)
         {
             yield return new ToolStreamFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();

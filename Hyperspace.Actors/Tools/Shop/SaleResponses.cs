@@ -77,6 +77,11 @@ internal static class SaleResponses
             return new(200, [("Cache-Control", "private"), .. receipt], Json, SerializeBody(outcome));
         }
 
+        if (outcome.RetryAfterS > 0)
+        {
+            return new(429, [NoStore, ("Retry-After", $"{outcome.RetryAfterS}"), .. receipt], Json, SerializeBody(outcome));
+        }
+
         return new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, .. receipt], Json, SerializeBody(outcome));
     }
 

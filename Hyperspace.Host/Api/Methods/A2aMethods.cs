@@ -11,8 +11,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>bridge.*</c> API methods for A2A agents.</summary>
 internal sealed class A2aMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
 {
-    // Fetching an agent card can require trying two URLs.
-    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(25);
+    // Fetching an agent card can take a minute if its server is busy.
+    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(70);
 
     public IEnumerable<ApiMethod> All() =>
         [

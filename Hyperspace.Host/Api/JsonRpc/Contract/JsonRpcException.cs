@@ -55,6 +55,7 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         ErrorCodes.DailyLimitExceeded,
         ErrorCodes.StrangerQuotaExceeded,
         ErrorCodes.LoginRequired,
+        ErrorCodes.BackendLimited,
     ];
 
     public int Code { get; } = code;

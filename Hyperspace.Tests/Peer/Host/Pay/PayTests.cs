@@ -43,6 +43,16 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Call_that_a_busy_server_did_not_run_gets_status_429_and_is_not_charged()
+    {
+        _shop.Echo.Result = ToolRunResult.Failure(ErrorCodes.BackendLimited, "Busy.") with { IsUnsent = true, RetryAfter = TimeSpan.FromHours(1) };
+        using var unpaid = await _shop.PostAsync();
+        using var response = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
+        Assert.Equal((HttpStatusCode.TooManyRequests, TimeSpan.FromHours(1)), (response.StatusCode, response.Headers.RetryAfter?.Delta));
+        Assert.Equal((1, 0UL), await ChargesAsync());
+    }
+
+    [Fact]
     public async Task Image_result_is_returned_in_full_and_replayed_for_the_same_payment()
     {
         var picture = new byte[2 * 1024 * 1024];
