@@ -113,8 +113,12 @@ internal sealed partial class FetchCall
     {
         var signed = authorization.Signed;
         services.Traffic?.RecordRequest(call.Method, call.Url, call.LoggedBody, hasPayment: true);
-        var (response, failure) = await SendAsync((http, token) => services.Client.PayAsync(http, signed.Key, (signed.Header, signed.Credential), token))
+        var (response, failure) = await SendAsync(
+                (http, token) => services.Client.PayAsync(http, signed.Key, (signed.Header, signed.Credential), token),
+                maxWait: authorization.ExpiresAt - services.Time.GetUtcNow()
+            )
             .ConfigureAwait(false);
+        isResend |= response is { WasResent: true };
         FetchFaults.Hit(FetchFaults.Answered);
         var verdict = response is null ? null : PaymentVerdict.FromResponse(response);
         IFetchEvent? evt = verdict switch

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -138,10 +139,11 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    private async Task<(T? Answer, string? Failure)> SendAsync<T>(Func<HttpCall, CancellationToken, Task<T>> send)
+    private async Task<(T? Answer, string? Failure)> SendAsync<T>(Func<HttpCall, CancellationToken, Task<T>> send, TimeSpan? maxWait = null)
         where T : class?
     {
         using var deadline = new TimedCancellation(command.Timeout, services.Time);
+        using var limits = new RateLimitScope(maxWait < command.Timeout ? maxWait.Value : command.Timeout, services.Time, deadline.Token);
         try
         {
             return (await send(call, deadline.Token).ConfigureAwait(false), null);

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
@@ -22,6 +23,9 @@ internal sealed record BufferedHttpResponse(int Status, IReadOnlyDictionary<stri
 
     /// <summary>The reason that the body could not be stored, or null.</summary>
     public Refusal? Loss { get; init; }
+
+    /// <summary>Whether the request was sent again after status 429.</summary>
+    public bool WasResent { get; init; }
 
     /// <summary>Whether the status code is 2xx.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;
@@ -50,6 +54,10 @@ internal sealed class FetchClient(FileStore files) : IDisposable
 {
     private const int MaxHeaderKilobytes = 64;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+    private readonly RateLimitQueue _unpaidLimits = new();
+
+    // A payment expires, so it does not wait behind requests that have yet to learn their price.
+    private readonly RateLimitQueue _paidLimits = new();
     private readonly HttpClient _unpaid = CreateClient(PublicAddresses.ConnectOrLoopbackAsync, TimeSpan.FromMinutes(2));
 
     /// <summary>Sends a request without a payment.</summary>
@@ -57,14 +65,16 @@ internal sealed class FetchClient(FileStore files) : IDisposable
     /// <exception cref="IOException">No complete response was received.</exception>
     public async Task<BufferedHttpResponse> SendAsync(HttpCall call, CancellationToken cancellationToken)
     {
-        using var request = await CreateRequestAsync(call).ConfigureAwait(false);
-        request.Headers.TryAddWithoutValidation("Accept-Payment", MppOffers.AcceptPaymentValue);
-        return await SendAsync(_unpaid, request, cancellationToken).ConfigureAwait(false);
+        using var response = await _unpaidLimits.SendAsync(call.Url, SendOnceAsync, cancellationToken).ConfigureAwait(false);
+        return await ReadAsync(response, cancellationToken).ConfigureAwait(false);
+
+        Task<HttpResponseMessage> SendOnceAsync() => SendAsync(_unpaid, call, [("Accept-Payment", MppOffers.AcceptPaymentValue)], cancellationToken);
     }
 
     /// <summary>
-    /// Sends a request with a payment exactly once, on a dedicated connection that is never reopened. A shared connection is not used, because the HTTP client
-    /// could then retry the request automatically. The response to that retry would be mistaken for the response to the original request.
+    /// Sends a request with a payment, on a dedicated connection that is never reopened. A shared connection is not used, because the HTTP client could then
+    /// retry the request automatically. The response to that retry would be mistaken for the response to the original request. Only status 429 without a
+    /// receipt repeats the request, with the same payment.
     /// </summary>
     /// <exception cref="HttpRequestException">No complete response was received. The payment may have been made.</exception>
     /// <exception cref="IOException">No complete response was received. The payment may have been made.</exception>
@@ -83,10 +93,18 @@ internal sealed class FetchClient(FileStore files) : IDisposable
                     : throw new IOException("The connection was lost."),
             TimeSpan.Zero
         );
-        using var request = await CreateRequestAsync(call).ConfigureAwait(false);
-        request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
-        request.Headers.TryAddWithoutValidation(credential.Header, credential.Value);
-        return await SendAsync(client, request, cancellationToken).ConfigureAwait(false);
+        var tries = 0;
+        using var response = await _paidLimits.SendAsync(call.Url, SendOnceAsync, cancellationToken, HasReceipt).ConfigureAwait(false);
+        return await ReadAsync(response, cancellationToken).ConfigureAwait(false) with { WasResent = tries > 1 };
+
+        Task<HttpResponseMessage> SendOnceAsync()
+        {
+            tries++;
+            connections = 0;
+            return SendAsync(client, call, [("Idempotency-Key", idempotencyKey), credential], cancellationToken);
+        }
+
+        static bool HasReceipt(HttpResponseMessage busy) => busy.Headers.Contains("Payment-Receipt") || busy.Headers.Contains("Payment-Response");
     }
 
     public void Dispose() => _unpaid.Dispose();
@@ -156,9 +174,19 @@ internal sealed class FetchClient(FileStore files) : IDisposable
         return request;
     }
 
-    private async Task<BufferedHttpResponse> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> SendAsync(HttpClient client, HttpCall call, (string, string)[] headers, CancellationToken cancellationToken)
     {
-        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+        using var request = await CreateRequestAsync(call).ConfigureAwait(false);
+        foreach (var (name, value) in headers)
+        {
+            request.Headers.TryAddWithoutValidation(name, value);
+        }
+
+        return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<BufferedHttpResponse> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
         var headers = response
             .Headers.Concat(response.Content.Headers)
             .ToDictionary(h => h.Key.ToLowerInvariant(), h => string.Join(", ", h.Value), StringComparer.Ordinal);

@@ -131,6 +131,47 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Busy_server_receives_the_same_payment_again()
+    {
+        _server.Handler = request =>
+            _server.Requests.Count switch
+            {
+                1 or 3 or 4 => Busy(seconds: 1),
+                _ => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge(),
+            };
+
+        var response = Assert.IsType<FetchResponse>(await PassUntilAsync(FetchAsync("a", "POST", "{}")));
+
+        Assert.Equal(("paid", FetchPayment.Paid, 3), (response.Body, response.Payment, _server.Credentials.Count));
+        Assert.Single(_server.Credentials.Distinct());
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
+    }
+
+    [Fact]
+    public async Task Rejection_after_status_429_signs_no_second_payment()
+    {
+        _server.Handler = _ => _server.Requests.Count == 2 ? Busy(seconds: 1) : Challenge();
+
+        Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await PassUntilAsync(FetchAsync("a"))).Code);
+        Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
+
+        Assert.Single(_server.Credentials.Distinct());
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
+    }
+
+    [Fact]
+    public async Task Status_429_with_a_receipt_or_a_wait_beyond_the_timeout_is_returned()
+    {
+        _server.Handler = _ => Busy(seconds: 3600);
+        var unpaid = await FetchedAsync("a");
+        Assert.Equal((429, "3600", "busy", FetchPayment.None), (unpaid.Status, unpaid.Headers["retry-after"], unpaid.Body, unpaid.Payment));
+
+        _server.Handler = request => request.Pays ? Busy(seconds: 1, PayServer.Receipt()) : Challenge();
+        var paid = await FetchedAsync("b");
+        Assert.Equal((429, FetchPayment.Paid, 3), (paid.Status, paid.Payment, _server.Requests.Count));
+    }
+
+    [Fact]
     public async Task Payment_stays_pending_after_a_server_error_or_a_rejected_resend()
     {
         _server.Handler = request => request.Pays ? PayServer.Response("500 Oops", "") : Challenge();
@@ -384,6 +425,19 @@ public sealed class FetchActorTests : IAsyncLifetime
     private DateTimeOffset Soon => _time.GetUtcNow().AddMinutes(5);
 
     private string Challenge(string amount = "1000") => PayServer.Challenge($"c{Interlocked.Increment(ref _challenges)}", TokenText, Soon, amount);
+
+    private static string Busy(int seconds, params string[] headers) =>
+        PayServer.Response("429 Too Many Requests", "busy", [$"Retry-After: {seconds}", .. headers]);
+
+    private async Task<object> PassUntilAsync(Task<object> fetch)
+    {
+        await Eventually.TrueAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(50));
+            return fetch.IsCompleted;
+        });
+        return await fetch;
+    }
 
     private Task<object> FetchAsync(
         string key,
