@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Web;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -27,6 +28,7 @@ public static class McpAuthorization
         }
 
         using var finished = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var limits = new RateLimitScope(McpServerSpec.StartupTimeout, RealTime.Clock, finished.Token);
         var cache = new TokenCapture(finished);
         var authorize = options.AuthorizationCallbackHandler!;
         Uri? link = null;

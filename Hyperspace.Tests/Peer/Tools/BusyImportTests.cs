@@ -9,6 +9,7 @@ using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using ModelContextProtocol.Authentication;
 
 namespace Hyperspace.Tests.Tools;
 
@@ -73,6 +74,18 @@ public sealed class BusyImportTests : RealTimeTest
         Assert.True((await InvokeAsync(await ImportAsync("mcp"))).Ok);
 
         Assert.Equal(["initialize", "notifications/initialized", "tools/list", "tools/call"], _methods);
+    }
+
+    [Fact]
+    public async Task Login_waits_for_the_handshake()
+    {
+        _limit.CloseFor(1);
+        var options = new ClientOAuthOptions { RedirectUri = new(Url), AuthorizationCallbackHandler = (_, _) => throw new IOException("Unexpected prompt.") };
+
+        var error = await Assert.ThrowsAsync<IOException>(() => McpAuthorization.LogInAsync(new($"{Url}/rpc"), new([], null), options, default));
+
+        Assert.StartsWith("The server did not request a login", error.Message, StringComparison.Ordinal);
+        Assert.Equal(1, _limit.Refused);
     }
 
     [Fact]
