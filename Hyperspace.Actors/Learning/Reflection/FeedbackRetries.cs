@@ -2,6 +2,7 @@ using System.Globalization;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Models;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -87,7 +88,8 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
         if (fault.Recovery == Recovery.Wait || progress.Faults > MaxRefusedInRow)
         {
             var asked = (long)Math.Min((fault.Error?.RetryAfter ?? default).TotalMilliseconds, MaxRunDelay.TotalMilliseconds);
-            progress.RetryMs = Math.Max(nowMs + asked, GetRetryMs(progress.Faults, FeedbackLimits.MaxDelay));
+            var isAsked = asked > 0 && fault.Error?.Kind == FaultKind.Busy;
+            progress.RetryMs = isAsked ? nowMs + asked : GetRetryMs(progress.Faults, FeedbackLimits.MaxDelay);
         }
 
         progress.Remedy = DescribeRetry(fault, Math.Max(retryMs, progress.RetryMs));

@@ -1,5 +1,6 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
+using System.Net;
 using Hyperspace.Actors.Runtime.Configuration;
 using Microsoft.Extensions.AI;
 using OllamaSharp;
@@ -8,7 +9,7 @@ using OpenAI;
 namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>
-/// Creates the embedding client that matches a model endpoint's API. The clients never retry, because their callers have a fallback for failed requests.
+/// Creates the embedding client that matches a model endpoint's API. The clients never retry. They throw <see cref="ProviderException"/> for status 429.
 /// </summary>
 internal static class EmbeddingClients
 {
@@ -16,23 +17,42 @@ internal static class EmbeddingClients
     private const string PlaceholderKey = "none";
 
     /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxResponseBytes"/> bytes.</summary>
-    public static IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(ModelEndpoint endpoint, int maxResponseBytes) =>
-        endpoint.Api == ModelWire.Ollama
-            ? CreateOllamaClient(endpoint, maxResponseBytes)
-            : CreateOpenAiClient(endpoint, maxResponseBytes).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
+    public static IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(ModelEndpoint endpoint, int maxResponseBytes, TimeProvider time)
+    {
+        var http = ModelHttp.Create(endpoint.Url, endpoint.ApiKey, maxResponseBytes, inner => new BusyHandler(inner, endpoint.ApiKey, time));
+        return endpoint.Api == ModelWire.Ollama
+            ? new OllamaApiClient(http, endpoint.Model)
+            : CreateOpenAiClient(endpoint, http).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
+    }
 
-    private static OllamaApiClient CreateOllamaClient(ModelEndpoint endpoint, int maxResponseBytes) =>
-        new(ModelHttp.Create(endpoint, maxResponseBytes), endpoint.Model);
-
-    private static OpenAIClient CreateOpenAiClient(ModelEndpoint endpoint, int maxResponseBytes) =>
+    private static OpenAIClient CreateOpenAiClient(ModelEndpoint endpoint, HttpClient http) =>
         new(
             new ApiKeyCredential(PlaceholderKey),
             new OpenAIClientOptions
             {
                 Endpoint = endpoint.Url,
-                Transport = new HttpClientPipelineTransport(ModelHttp.Create(endpoint, maxResponseBytes)),
+                Transport = new HttpClientPipelineTransport(http),
                 RetryPolicy = new ClientRetryPolicy(maxRetries: 0),
                 NetworkTimeout = Timeout.InfiniteTimeSpan,
             }
         );
+
+    private sealed class BusyHandler(HttpMessageHandler inner, string? key, TimeProvider time) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            if (response.StatusCode != HttpStatusCode.TooManyRequests)
+            {
+                return response;
+            }
+
+            using (response)
+            {
+                var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+                var fault = ProviderFault.Read((int)response.StatusCode, body, key);
+                throw new ProviderException(fault with { RetryAfter = ProviderFault.ReadRetryAfter(response.Headers, time) });
+            }
+        }
+    }
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Runtime.Models;
 
-/// <summary>Adapts a mesh model to the embedding interface of Microsoft.Extensions.AI. A failed request throws <see cref="ModelResponseException"/>.</summary>
+/// <summary>Adapts a mesh model to the embedding interface of Microsoft.Extensions.AI.</summary>
 /// <param name="model">The model's name.</param>
 /// <param name="getInference">Resolves the inference service, whose actors start after the components that use this client.</param>
 internal sealed class MeshEmbedder(string model, Func<IInference> getInference) : IEmbeddingGenerator<string, Embedding<float>>
@@ -27,7 +27,10 @@ internal sealed class MeshEmbedder(string model, Func<IInference> getInference) 
         var result = await getInference().EmbedAsync(new EmbeddingRequest(model, [.. values]), routing, cancellationToken).ConfigureAwait(false);
         if (result is not EmbeddingResult.Completed completed)
         {
-            throw new ModelResponseException(DescribeRefusal(model, ((EmbeddingResult.Failed)result).Error, routing));
+            var error = ((EmbeddingResult.Failed)result).Error;
+            throw ProviderFault.From(error) is { Kind: FaultKind.Busy } busy
+                ? new ProviderException(busy)
+                : new ModelResponseException(DescribeRefusal(model, error, routing));
         }
 
         return [.. completed.Vectors.Select(vector => new Embedding<float>(vector))];

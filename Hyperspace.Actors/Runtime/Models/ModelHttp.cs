@@ -8,19 +8,13 @@ namespace Hyperspace.Actors.Runtime.Models;
 /// <summary>Creates HTTP clients for model endpoints. Each client sends the endpoint's API key and limits the size of responses.</summary>
 internal static class ModelHttp
 {
-    /// <summary>The default maximum size of a response, in bytes.</summary>
-    public const int MaxResponseBytes = 1 << 20;
-
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Creates an HTTP client for a single endpoint. The client does not follow redirects, which could send the key to another host. It throws
     /// <see cref="HttpRequestException"/> if a response exceeds <paramref name="maxResponseBytes"/>. It has no timeout, so each call must set its own.
     /// </summary>
-    public static HttpClient Create(ModelEndpoint endpoint, int maxResponseBytes = MaxResponseBytes) => Create(endpoint.Url, endpoint.ApiKey, maxResponseBytes);
-
-    /// <inheritdoc cref="Create(ModelEndpoint, int)"/>
-    public static HttpClient Create(Uri url, string? key, int maxResponseBytes)
+    public static HttpClient Create(Uri url, string? key, int maxResponseBytes, Func<HttpMessageHandler, HttpMessageHandler>? wrap = null)
     {
         var sockets = new SocketsHttpHandler
         {
@@ -31,7 +25,8 @@ internal static class ModelHttp
             MaxResponseHeadersLength = 64,
             AutomaticDecompression = DecompressionMethods.None,
         };
-        return new HttpClient(new EndpointHandler(sockets, key, maxResponseBytes))
+        var handler = new EndpointHandler(sockets, key, maxResponseBytes);
+        return new HttpClient(wrap?.Invoke(handler) ?? handler)
         {
             BaseAddress = new Uri(url.AbsoluteUri.TrimEnd('/') + '/'),
             Timeout = Timeout.InfiniteTimeSpan,
@@ -49,7 +44,7 @@ internal static class ModelHttp
             HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } => "the response is too large",
             HttpRequestException e => $"the endpoint is unreachable ({e.HttpRequestError})",
             OperationCanceledException or TimeoutException => "the request timed out",
-            ModelResponseException => failure.Message,
+            ModelResponseException or ProviderException => failure.Message,
             _ when failure.InnerException is { } inner => DescribeFailure(inner),
             _ => failure.GetType().Name,
         };

@@ -42,7 +42,7 @@ internal sealed partial class TextEmbedder(
     {
         _ when generator is not null => generator,
         OnnxModel onnx => new OnnxEmbedder(onnx, time),
-        ModelEndpoint endpoint => EmbeddingClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
+        ModelEndpoint endpoint => EmbeddingClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes, time),
         MeshModel mesh when getInference is not null => new MeshEmbedder(mesh.Name, getInference),
         _ => throw new ArgumentException($"Unsupported embedding model type: {model.GetType().Name}.", nameof(model)),
     };
@@ -86,7 +86,9 @@ internal sealed partial class TextEmbedder(
 
         using var timeout = new CancellationTokenSource(RequestTimeout, time);
         var inputs = texts.Where(Understands).Select(text => Truncation.ToBytes(text, MaxTextLength));
-        var embeddings = await _generator.GenerateAsync(inputs, new AudienceEmbeddingOptions(audience) { Scope = scope }, timeout.Token).ConfigureAwait(false);
+        var embeddings = await new ModelRetries(Timeout.InfiniteTimeSpan, RequestTimeout, time)
+            .RunAsync(attempt => _generator.GenerateAsync(inputs, new AudienceEmbeddingOptions(audience) { Scope = scope }, attempt), timeout.Token)
+            .ConfigureAwait(false);
         return [.. embeddings.Take(texts.Count).Select(embedding => Normalize(embedding.Vector.Span)).OfType<float[]>()];
     }
 

@@ -1,7 +1,11 @@
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Models.Chat;
+using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Tests.Inference;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Tests.Learning;
@@ -81,6 +85,26 @@ public class ModelClientTests
                 },
                 default
             );
+    }
+
+    [Theory]
+    [InlineData(ModelWire.OpenAI)]
+    [InlineData(ModelWire.Ollama)]
+    public async Task Embedder_waits_for_a_busy_server_but_not_for_an_empty_account(ModelWire wire)
+    {
+        var errors = new Queue<string>(["rate_limit_exceeded"]);
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/{**path}", Answer));
+        using var embedder = new TextEmbedder(new ModelEndpoint(wire, new(site.Urls.First()), "m", null), TimeProvider.System);
+
+        Assert.Single(await embedder.EmbedAsync(["Hello"], Audience.Public, ProjectScope.Unrestricted));
+        errors.Enqueue("insufficient_quota");
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => embedder.EmbedAsync(["Hello"], Audience.Public, ProjectScope.Unrestricted));
+        Assert.Contains("account", ModelHttp.DescribeFailure(failure), StringComparison.Ordinal);
+
+        IResult Answer() =>
+            errors.TryDequeue(out var code)
+                ? Results.Json(new { error = new { code } }, statusCode: 429)
+                : Results.Text("""{"embeddings":[[1,0]],"data":[{"index":0,"embedding":[1,0]}]}""", "application/json");
     }
 
     [Theory]

@@ -192,7 +192,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
     public async Task Remote_server_gets_no_private_note_and_a_billed_one_nothing_from_a_token(string? apiKey, string? tokenId, string embedded)
     {
         var endpoint = new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", apiKey);
-        var generator = Actors.Runtime.Models.EmbeddingClients.CreateEmbeddingGenerator(endpoint, 1 << 20);
+        var generator = Actors.Runtime.Models.EmbeddingClients.CreateEmbeddingGenerator(endpoint, 1 << 20, _time);
         var model = new TextEmbedder(endpoint with { Url = new("http://models.example") }, _time, generator: generator);
         using var store = new VectorStore(model, new() { DataDirectory = _directory }, _time, NullLogger.Instance);
         store.Put(VectorKind.Note, "private", ["secret"], Audience.Private);

@@ -12,7 +12,7 @@ internal sealed class EndpointTransport : ModelTransport
     public EndpointTransport(ModelEndpoint endpoint, TimeProvider time)
     {
         _endpoint = endpoint;
-        _http = ModelHttp.Create(endpoint, MaxResponseBytes);
+        _http = ModelHttp.Create(endpoint.Url, endpoint.ApiKey, MaxResponseBytes);
         Server = new(_http, _http.BaseAddress!, endpoint.ApiKey, time);
     }
 

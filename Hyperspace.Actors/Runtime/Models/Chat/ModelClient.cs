@@ -1,8 +1,6 @@
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
-using Polly;
-using Polly.Timeout;
 
 namespace Hyperspace.Actors.Runtime.Models.Chat;
 
@@ -13,10 +11,6 @@ namespace Hyperspace.Actors.Runtime.Models.Chat;
 /// </remarks>
 public sealed class ModelClient : IDisposable
 {
-    private const int MaxOutageRetries = 4;
-    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.5);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
-
     private readonly IChatClient _pipeline;
     private readonly TimeProvider _time;
 
@@ -114,44 +108,6 @@ public sealed class ModelClient : IDisposable
         }
     }
 
-    private static TimeSpan GetDelay(ProviderFault fault, int attempt)
-    {
-        var backoff = TimeSpan.FromSeconds(Math.Min(InitialBackoff.TotalSeconds * Math.Pow(2, attempt), MaxBackoff.TotalSeconds));
-        return fault.RetryAfter > TimeSpan.Zero ? fault.RetryAfter.Value : backoff;
-    }
-
-    private async Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> send, ModelRequestOptions options, CancellationToken cancellationToken)
-    {
-        var started = _time.GetTimestamp();
-        var outages = 0;
-        var resilience = new ResiliencePipelineBuilder { TimeProvider = _time }
-            .AddRetry(
-                new()
-                {
-                    MaxRetryAttempts = int.MaxValue,
-                    ShouldHandle = retry => new(retry.Outcome.Exception is ProviderException e && ShouldRetry(e.Fault, retry.AttemptNumber)),
-                    DelayGenerator = retry => new(GetDelay(((ProviderException)retry.Outcome.Exception!).Fault, retry.AttemptNumber)),
-                    OnRetry = retry =>
-                    {
-                        options.OnWait?.Invoke(((ProviderException)retry.Outcome.Exception!).Fault, retry.RetryDelay);
-                        return default;
-                    },
-                }
-            )
-            .AddTimeout(new TimeoutStrategyOptions { TimeoutGenerator = _ => new(options.Timeout) })
-            .Build();
-        try
-        {
-            return await resilience.ExecuteAsync(attempt => new ValueTask<T>(send(attempt)), cancellationToken).ConfigureAwait(false);
-        }
-        catch (TimeoutRejectedException)
-        {
-            // The provider may have billed the attempt, so it is not repeated.
-            throw new ProviderException(ProviderFault.TimedOut(options.Timeout));
-        }
-
-        bool ShouldRetry(ProviderFault fault, int attempt) =>
-            (fault.Kind == FaultKind.Busy || (fault.Kind == FaultKind.Outage && ++outages <= MaxOutageRetries))
-            && _time.GetElapsedTime(started) + GetDelay(fault, attempt) < options.MaxWait;
-    }
+    private Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> send, ModelRequestOptions options, CancellationToken cancellationToken) =>
+        new ModelRetries(options.Timeout, options.MaxWait, _time, options.OnWait).RunAsync(send, cancellationToken);
 }

@@ -51,9 +51,3 @@ public abstract class ModelTransport : IChatClient
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public abstract Task<Completion> SendAsync(IEnumerable<ChatMessage> messages, ModelRequestOptions options, CancellationToken cancellationToken);
 }
-
-/// <summary>Carries a fault through a <see cref="ModelClient"/>'s pipeline. The message omits the provider's reason, which can quote the prompt.</summary>
-internal sealed class ProviderException(ProviderFault fault) : Exception($"The model's request failed ({fault.Kind}).")
-{
-    public ProviderFault Fault => fault;
-}
