@@ -119,7 +119,7 @@ internal sealed class FeedbackProposer(
         else if (result.Unaudited.Count > 0)
         {
             _auditing[key] = open;
-            (progress.Faults, progress.RetryMs) = (0, 0);
+            retries.Succeed(open.Runs, isRead: false);
         }
         else
         {
@@ -127,7 +127,7 @@ internal sealed class FeedbackProposer(
             ended = await playbook.SaveAsync(result).ConfigureAwait(false);
             AddResults(progress, result.Trace(ended.Lessons));
             await store.MarkReadAsync(open.Runs).ConfigureAwait(false);
-            retries.Succeed(open.Runs);
+            retries.Succeed(open.Runs, isRead: true);
             progress = new(progress)
             {
                 Result = Describe(open, ended),
@@ -170,7 +170,8 @@ internal sealed class FeedbackProposer(
         var rated = Enum.GetValues<Reading>().Where(reading => reading is not (Reading.Done or Reading.Paired or Reading.Forwarded)).SelectMany(List).ToList();
 
         // A rating from a member whose clock is fast must not end every wait.
-        var ratedMs = rated.Select(run => run.RatedMs).Where(time => time <= NowMs).DefaultIfEmpty().Max();
+        var ratings = rated.Concat(store.ListRated(key, model.Name, Reading.Done, limit: 1));
+        var ratedMs = ratings.Select(run => run.RatedMs).Where(time => time <= NowMs).DefaultIfEmpty().Max();
         if (retries.IsWaiting(ratedMs))
         {
             return null;

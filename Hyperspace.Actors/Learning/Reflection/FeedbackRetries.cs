@@ -43,15 +43,18 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
             select run
         ).FirstOrDefault();
 
-    /// <summary>Records that runs were read. A success with a run that was set aside shows that the model has changed, so all such runs return.</summary>
-    public void Succeed(IReadOnlyList<LoggedRun> runs)
+    /// <summary>Records a usable answer, after which the runs are read or await their audit.</summary>
+    public void Succeed(IReadOnlyList<LoggedRun> runs, bool isRead)
     {
-        (progress.Remedy, progress.Faults, progress.RetryMs) = ("", 0, 0);
-        progress.MaxRuns = runs.Count < progress.MaxRuns ? 0 : progress.MaxRuns;
-        if (runs.Any(IsSetAside))
+        // The model has changed if it reads a run that was set aside, or answers after failing on everything. All such runs then return.
+        if (progress.Faults > MaxRefusedInRow || (isRead && runs.Any(IsSetAside)))
         {
-            progress.Refused.Clear();
+            var others = progress.Refused.Where(refused => isRead || runs.All(run => run.Number != refused.Number)).ToList();
+            others.ForEach(refused => progress.Refused.Remove(refused));
         }
+
+        (progress.Remedy, progress.Faults, progress.RetryMs) = ("", 0, 0);
+        progress.MaxRuns = isRead && runs.Count < progress.MaxRuns ? 0 : progress.MaxRuns;
     }
 
     /// <summary>Records a fault. Returns whether the same runs may be sent together again.</summary>

@@ -78,9 +78,7 @@ internal sealed partial record ModelFault(string Result, string Remedy, Recovery
         var recovery = error switch
         {
             _ when error.Kind == FaultKind.Size || OutputLimits.IsRefused(error) => Recovery.SmallerPrompt,
-
-            // A refusal in unknown words can concern a run too.
-            { Kind: FaultKind.Content } or { Kind: FaultKind.Parameter, Status: 400 or 422 } => Recovery.OtherRuns,
+            { Kind: FaultKind.Content } or { MayConcernPrompt: true } => Recovery.OtherRuns,
             _ => Recovery.Wait,
         };
 

@@ -38,7 +38,6 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     /// <summary>The <see cref="Code"/> of a request that had no answer in time.</summary>
     public const string TimeoutCode = "timeout";
 
-    private const string BudgetExceeded = "budget_exceeded";
     private const int MaxReasonLength = 600;
     private const int MaxCodeLength = 100;
 
@@ -55,7 +54,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     public string? StandardCode =>
         Kind switch
         {
-            FaultKind.Account when Code is not BudgetExceeded => "insufficient_quota",
+            FaultKind.Account when !IsOwnBudget => "insufficient_quota",
             FaultKind.Size => ModelError.ContextLengthExceeded,
             FaultKind.Content => "content_filter",
             FaultKind.Busy => "rate_limited",
@@ -66,11 +65,11 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     public string Summary =>
         Kind switch
         {
-            FaultKind.Account when Code is BudgetExceeded => "The agent's token has too little left of its limit, or of its share of the daily limit.",
+            FaultKind.Account when IsOwnBudget => "The agent's token has too little left of its limit, or of its share of the daily limit.",
             FaultKind.Account => "The model's account, key or spending limit does not allow the request.",
             FaultKind.Parameter => "The model's provider refused the request.",
             FaultKind.Size => "The prompt is too large for the model.",
-            FaultKind.Content => "The provider's content filter refused the text.",
+            FaultKind.Content => "The model's provider refused the text.",
             FaultKind.Busy when RetryAfter is { } wait => $"The model is busy for {Math.Ceiling(wait.TotalSeconds)} more seconds.",
             FaultKind.Busy => "The model is busy.",
             _ => "The model's request failed.",
@@ -80,7 +79,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     public string Remedy =>
         Kind switch
         {
-            FaultKind.Account when Code is BudgetExceeded => "Run 'hyperspace token update NAME --limit USDC', or raise 'daily-limit'.",
+            FaultKind.Account when IsOwnBudget => "Run 'hyperspace token update NAME --limit USDC', or raise 'daily-limit'.",
             FaultKind.Account => "Check the key, the account's credit and its limits.",
             FaultKind.Parameter => "Check the model's name and URL.",
             FaultKind.Size => "Enlarge the model's context, or use another model.",
@@ -88,6 +87,11 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
             FaultKind.Busy => "Wait, or raise the account's rate limit.",
             _ => "Check that the model's server is running.",
         };
+
+    /// <summary>Whether the refusal may concern only this prompt, although its words do not show that. A firewall refuses text with status 403.</summary>
+    public bool MayConcernPrompt => this is { Kind: FaultKind.Parameter, Status: 400 or 422 } or { Status: 403 };
+
+    private bool IsOwnBudget => this is { Status: 402, Code: "budget_exceeded" };
 
     /// <summary>Returns the fault of a request that had no answer in time.</summary>
     public static ProviderFault TimedOut(TimeSpan timeout) =>
@@ -150,11 +154,16 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
             .Cast<JsonElement?>()
             .FirstOrDefault();
 
-    /// <summary>Returns the wait that a <c>Retry-After</c> header asks for, in seconds or as a date, or null without one.</summary>
+    /// <summary>Returns the wait that a <c>Retry-After</c> header or Azure's <c>retry-after-ms</c> asks for, or null without one.</summary>
     public static TimeSpan? ReadRetryAfter(HttpResponseHeaders headers, TimeProvider time)
     {
         // The server's own date makes the wait independent of this machine's clock.
         var wait = headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? time.GetUtcNow()));
+        if (wait is null && headers.TryGetValues("retry-after-ms", out var values) && int.TryParse(values.First(), out var milliseconds))
+        {
+            wait = TimeSpan.FromMilliseconds(milliseconds);
+        }
+
         return wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
     }
 
@@ -172,13 +181,17 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
         status switch
         {
             401 or 402 => FaultKind.Account,
+
+            // DashScope reports its limit per minute with OpenAI's code for an empty account.
+            429 when text.Contains("#token-limit", StringComparison.Ordinal) => FaultKind.Busy,
             _ when AccountWords().IsMatch(text) => FaultKind.Account,
             _ when ContentWords().IsMatch(text) => FaultKind.Content,
             403 => FaultKind.Account,
             413 => FaultKind.Size,
             _ when SizeWords().IsMatch(text) => FaultKind.Size,
+            400 or 422 when LengthWords().IsMatch(text) => FaultKind.Size,
             429 or 529 => FaultKind.Busy,
-            (0 or >= 500) when BusyWords().IsMatch(text) => FaultKind.Busy,
+            (0 or 498 or >= 500) when BusyWords().IsMatch(text) => FaultKind.Busy,
             500 when text.Contains("input is not supported", StringComparison.Ordinal) => FaultKind.Parameter,
             0 or 408 or 409 or (>= 500 and not 501) => FaultKind.Outage,
             _ => FaultKind.Parameter,
@@ -192,13 +205,16 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     [GeneratedRegex(
         @"insufficient.?(?:quota|balance|credit|funds)|exceeded_current_quota|credit balance|out of credits|available credits"
             + @"|(?:spend(?:ing)?|billing.hard).limit|API usage limits"
-            + @"|(?:invalid|incorrect).(?:x-)?api.?key|api.?key.(?:is.)?(?:not.valid|invalid|expired)|limit: 0\b",
+            + @"|(?:invalid|incorrect).(?:x-)?api.?key|api.?key.(?:is.)?(?:not.valid|invalid|expired)|limit: 0\b"
+            + "|arrear|budget has been exceeded|(?:account|organization).(?:has.been.|is.)?(?:restricted|suspended|deactivated)|blocked_api"
+            + "|monthly.quota|run out of (?:credits|searches)|欠费|余额不足|账户.{0,4}锁定|套餐已到期",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex AccountWords();
 
     [GeneratedRegex(
-        @"content.?(?:filter|policy|management|moderation)|ResponsibleAIPolicy|prohibited.content|inappropriate content|\bwas flagged|invalid_prompt",
+        @"content.?(?:filter|policy|management|moderation)|ResponsibleAIPolicy|prohibited.content|inappropriate content|\bwas flagged|invalid_prompt"
+            + "|content exists risk|(?:unsafe|sensitive) content|violates (?:our )?usage|敏感内容",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex ContentWords();
@@ -212,6 +228,14 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     )]
     private static partial Regex SizeWords();
 
-    [GeneratedRegex("rate.?limit|too many requests|overloaded|server busy|loading model", RegexOptions.IgnoreCase)]
+    // A rate limit can have these words too, so they count only with the statuses of an invalid request.
+    [GeneratedRegex(
+        @"\b(?:prompt|input)[a-z ]{1,20}(?:too long|超长)|\bprompt[a-z0-9 ]{1,30}exceeds|exceeded [a-z ]{0,20}token limit|length of the messages"
+            + @"|range of input length|context length of|`inputs` tokens",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex LengthWords();
+
+    [GeneratedRegex("rate.?limit|too many requests|overloaded|server busy|loading model|capacity.exceeded", RegexOptions.IgnoreCase)]
     private static partial Regex BusyWords();
 }

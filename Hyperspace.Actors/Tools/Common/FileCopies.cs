@@ -15,6 +15,9 @@ public static class FileCopies
     // Shorter base64 could also be an ordinary word or ID.
     private const int MinLength = 44;
 
+    // Python's encodebytes and the base64 command wrap their output.
+    private const int MimeLineLength = 76;
+
     private const string DataUrlMarker = ";base64,";
 
     private static readonly JsonWriterOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -72,7 +75,15 @@ public static class FileCopies
         foreach (var (index, base64) in files.Index().Where(file => file.Item.Length <= text.Length))
         {
             // The text can be JSON, in which .NET escapes a plus sign, and PHP a slash.
-            string[] spellings = [base64, base64.Replace("+", @"\u002B", StringComparison.Ordinal), base64.Replace("/", @"\/", StringComparison.Ordinal)];
+            var lines = base64.Chunk(MimeLineLength).Select(line => new string(line)).ToList();
+            string[] spellings =
+            [
+                base64,
+                base64.Replace("+", @"\u002B", StringComparison.Ordinal),
+                base64.Replace("/", @"\/", StringComparison.Ordinal),
+                string.Join('\n', lines),
+                string.Join(@"\n", lines),
+            ];
             text = spellings.Aggregate(text, (rest, copy) => rest.Replace(copy, $"[attached file {index + 1}]", StringComparison.Ordinal));
         }
 

@@ -14,6 +14,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal static class McpResultConverter
 {
     private const int MaxScalarLength = 64;
+    private const int MaxShownDataLength = 64 * 1024;
 
     /// <summary>Converts a response to a tool result, skipping parts that cannot be parsed.</summary>
     /// <param name="result">The response's result, as sanitized by <see cref="McpMessageStream"/>.</param>
@@ -114,7 +115,7 @@ internal static class McpResultConverter
             return InvalidResult("none of its content could be parsed.");
         }
 
-        var run = CreateResult(blocks, structured, isError);
+        var run = CreateResult(blocks, ShowData(data, content, blocks), structured, isError);
         if (isComplete)
         {
             return run;
@@ -126,9 +127,17 @@ internal static class McpResultConverter
         };
     }
 
-    private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string? structured, bool isError)
+    // Middleware gives a model the result's text and its files, so data beside nothing but files belongs in the text.
+    private static string ShowData(JsonElement? data, IEnumerable<JsonElement> content, IReadOnlyList<ContentBlock> blocks)
     {
         var text = ContentBlocks.ToText(blocks);
+        var hasOnlyFiles = blocks.Count > 0 && blocks.All(block => ContentBlocks.GetText(block) is null);
+        var shown = hasOnlyFiles && data is { } value ? UntrustedJson.Sanitize(FileCopies.Omit(value, content).GetRawText()) : null;
+        return shown?.Length <= MaxShownDataLength ? $"{text}\n{shown}" : text;
+    }
+
+    private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string text, string? structured, bool isError)
+    {
         if (blocks is [var only] && ContentBlocks.IsPlainText(only))
         {
             blocks = [];

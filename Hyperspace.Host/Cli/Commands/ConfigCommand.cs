@@ -87,6 +87,7 @@ internal static class ConfigCommand
             Print.Notices("The running peer keeps its current value until you run 'hyperspace restart'.");
         }
 
+        Print.Notices(ModelKeys.FindAmbiguity(settings.ReadModels()));
         if (settings[setting].Text != saved)
         {
             Print.Notices($"Warning: {setting.Variable} overrides this value. Remove the variable before you start the peer.");

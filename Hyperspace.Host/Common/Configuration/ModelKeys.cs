@@ -12,13 +12,9 @@ internal static class ModelKeys
     /// <exception cref="CommandException">A key is missing or invalid, or could belong to several servers.</exception>
     public static LearningOptions Assign(LearningOptions options)
     {
-        var owners = FindOwners(options);
-        if (owners.Count > 1 && Read(DefaultVariable) is not null)
+        if (FindAmbiguity(options) is { } ambiguity)
         {
-            throw CommandException.Usage(
-                $"{DefaultVariable} could be the key of {string.Join(" or ", owners)}, so it was sent to neither. "
-                    + $"Add ',key-env={DefaultVariable}' to the end of that server's setting, and ',key-env=VARIABLE' to any other that needs a key."
-            );
+            throw CommandException.Usage(ambiguity);
         }
 
         return options with
@@ -28,13 +24,20 @@ internal static class ModelKeys
             Embedder = options.Embedder is ModelEndpoint embedder ? AddKey(embedder) : options.Embedder,
         };
 
-        ModelEndpoint AddKey(ModelEndpoint endpoint) => endpoint with { ApiKey = Find(endpoint.Url, endpoint.KeyVariable, owners) };
+        ModelEndpoint AddKey(ModelEndpoint endpoint) => endpoint with { ApiKey = Find(endpoint.Url, endpoint.KeyVariable, FindOwners(options)) };
     }
+
+    /// <summary>Returns a message with the remedy if the default key could belong to several servers, or else null.</summary>
+    public static string? FindAmbiguity(LearningOptions options) =>
+        FindOwners(options) is { Count: > 1 } owners && !string.IsNullOrWhiteSpace(Terminal.GetVariable(DefaultVariable))
+            ? $"The peer cannot start, because {DefaultVariable} could be the key of {string.Join(" or ", owners)}. "
+                + $"Add ',key-env={DefaultVariable}' to the end of that server's setting, and ',key-env=VARIABLE' to any other that needs a key."
+            : null;
 
     /// <summary>Returns the key for a URL on a command line. It gets the default key only if that belongs to no other server of the settings.</summary>
     /// <exception cref="CommandException">The key is missing or invalid.</exception>
     public static string? Find(Uri url, string? variable, LearningOptions settings) =>
-        Find(url, variable, FindOwners(settings) is [_, ..] owners ? owners : [GetOrigin(url)]);
+        Find(url, variable, FindOwners(settings) is [_, ..] owners ? owners : [GetServer(url)]);
 
     /// <summary>Returns the variables that the settings name.</summary>
     public static IEnumerable<string> ListVariables(LearningOptions options) =>
@@ -44,12 +47,12 @@ internal static class ModelKeys
     {
         if (variable is null)
         {
-            return owners is [var owner] && owner == GetOrigin(url) ? Read(DefaultVariable) : null;
+            return owners is [var owner] && owner == GetServer(url) ? Read(DefaultVariable) : null;
         }
 
         // The message omits the name, because people paste the key there.
         return Read(variable)
-            ?? throw CommandException.Usage($"The variable that is named for the key of {GetOrigin(url)} is not set. Set it, or correct its name.");
+            ?? throw CommandException.Usage($"The variable that is named for the key of {GetServer(url)} is not set. Set it, or correct its name.");
     }
 
     private static List<string> FindOwners(LearningOptions options)
@@ -59,13 +62,15 @@ internal static class ModelKeys
         // Ollama itself has no keys. Only its hosted service has, or a proxy before it.
         var keyed = endpoints[null].Where(endpoint => endpoint.Api != ModelWire.Ollama || endpoint.Url.Scheme == Uri.UriSchemeHttps);
         var owners = new[] { endpoints[DefaultVariable].Take(1), keyed, endpoints[null] }.FirstOrDefault(group => group.Any()) ?? [];
-        return [.. owners.Select(endpoint => GetOrigin(endpoint.Url)).Distinct()];
+        return [.. owners.Select(endpoint => GetServer(endpoint.Url)).Distinct()];
     }
 
     private static IEnumerable<ModelEndpoint> ListEndpoints(LearningOptions options) =>
         new object?[] { options.Planner, options.ReflectionModel, options.Embedder }.OfType<ModelEndpoint>();
 
-    private static string GetOrigin(Uri url) => url.GetLeftPart(UriPartial.Authority);
+    // A gateway can route each path to another provider.
+    private static string GetServer(Uri url) =>
+        url.AbsoluteUri.TrimEnd('/') is var text && text.EndsWith("/v1", StringComparison.Ordinal) ? text[..^"/v1".Length] : text;
 
     private static string? Read(string variable) =>
         Terminal.GetVariable(variable)?.Trim() switch

@@ -37,7 +37,12 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
         }
 
         // The data is sent as text, because some clients hide all content blocks of a result that has structuredContent.
-        if (Data is { ValueKind: not JsonValueKind.Null } data && !ListsBlocks(data) && FileCopies.Omit(data, Blocks) is var shown && !IsRepeated(shown))
+        if (
+            Data is { ValueKind: not JsonValueKind.Null } data
+            && !ListsBlocks(data)
+            && FileCopies.Omit(data, Blocks) is var shown
+            && !(this with { Blocks = blocks }).IsRepeated(shown)
+        )
         {
             blocks.Add(CreateText(shown.GetRawText()));
         }

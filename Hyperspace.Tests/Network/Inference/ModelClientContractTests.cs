@@ -98,6 +98,22 @@ public static class ModelClientContractTests
             provider.AssertExplains(await AwaitFaultAsync(peer));
         }
 
+        [Theory]
+        [InlineData(400)]
+        [InlineData(403)]
+        public async Task Refusal_in_unknown_words_stops_practice_only_if_a_harmless_prompt_is_refused_too(int status)
+        {
+            var refusal = ContractProvider.Error(status, "Nein.");
+            var provider = new ContractProvider(TimeProvider.System) { Override = request => request.Prompt == Case.Text ? refusal : null };
+            var url = new Uri((await Network.StartSiteAsync(provider.Map)).Urls.First());
+            using var model = await PracticeModel.SelectAsync(url, "m", key: null, HangGuard.Timeout, default);
+            var solver = new PracticeSolver("", model, null);
+
+            Assert.Null((await solver.SolveAsync(Case, "", default)).Passed);
+            provider.Override = _ => refusal;
+            Assert.Contains("Nein", (await Assert.ThrowsAsync<CommandException>(() => solver.SolveAsync(Case, "", default))).Message);
+        }
+
         private async Task<(TestPeer Peer, Uri Url)> StartAsync(ContractProvider provider)
         {
             var url = new Uri((await Network.StartSiteAsync(provider.Map)).Urls.First() + "/v1");

@@ -46,10 +46,11 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
     [InlineData(1, "content_filter")]
     [InlineData(2, "content_filter")]
     [InlineData(2, "unknown_code")]
-    public async Task Refused_run_does_not_hold_up_its_batch_and_teaches_once_it_is_accepted(int position, string code)
+    [InlineData(1, "firewall", 403)]
+    public async Task Refused_run_does_not_hold_up_its_batch_and_teaches_once_it_is_accepted(int position, string code, int status = 400)
     {
         string[] topics = ["fees", "pins", "limits"];
-        _provider.Override = request => request.Prompt.Contains($"about {topics[position]}.") ? ContractProvider.Error(400, "No.", code) : null;
+        _provider.Override = request => request.Prompt.Contains($"about {topics[position]}.") ? ContractProvider.Error(status, "No.", code) : null;
         foreach (var topic in topics)
         {
             await _provider.Desk.WorkAsync(_peer, 1, topic: topic);
@@ -59,10 +60,24 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         var progress = await GetProgressAsync(_peer);
         Assert.True(progress is { Unread: 1, Skipped: 0 }, progress.Summary);
-        Assert.Matches("(?s)refused.*next attempt", progress.Summary);
+        Assert.Matches("(?s)Reason: No.*next attempt", progress.Summary);
 
         _provider.Override = _ => null;
         await AwaitLessonsAsync(_peer, 3, TimeSpan.FromMinutes(6));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(24 * 60)]
+    public async Task New_correction_retries_the_runs_that_an_unknown_refusal_set_aside(int minutes)
+    {
+        _provider.Override = _ => ContractProvider.Error(400, "Nein.");
+        await _provider.Desk.WorkAsync(_peer, 2);
+        await Network.PassAsync(TimeSpan.FromMinutes(minutes));
+
+        _provider.Override = _ => null;
+        await _provider.Desk.WorkAsync(_peer, 1);
+        await AwaitLessonsAsync(_peer, 3);
     }
 
     [Fact]

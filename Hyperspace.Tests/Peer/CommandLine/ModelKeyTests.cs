@@ -49,7 +49,8 @@ public class ModelKeyTests
     }
 
     [Theory]
-    [InlineData("https://hosted.example/v2", null, "default-secret")]
+    [InlineData("https://hosted.example/", null, "default-secret")]
+    [InlineData("https://hosted.example/other/v1", null, null)]
     [InlineData("http://127.0.0.1:11434/v1", null, null)]
     [InlineData("https://other.example/v1", "OTHER", "other-secret")]
     public void Command_does_not_send_the_planners_key_to_another_server(string url, string? variable, string? key) =>

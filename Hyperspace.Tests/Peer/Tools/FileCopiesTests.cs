@@ -46,6 +46,27 @@ public sealed class FileCopiesTests
     }
 
     [Fact]
+    public void Data_beside_only_an_image_is_in_the_text_once_and_without_a_wrapped_copy()
+    {
+        var base64 = Base64 + Base64;
+        var image = JsonSerializer.SerializeToElement(
+            new
+            {
+                type = "image",
+                data = base64,
+                mimeType = "image/png",
+            }
+        );
+        var data = JsonSerializer.SerializeToElement(new { n = 1, png = base64.Insert(76, "\n") });
+
+        var run = McpResultConverter.ToResult(JsonSerializer.SerializeToElement(new { content = new[] { image }, structuredContent = data }));
+
+        const string Shown = """{"n":1,"png":"[attached file 1]"}""";
+        Assert.EndsWith($"]\n{Shown}", run.Content, StringComparison.Ordinal);
+        Assert.Equal([null, Shown], new ResultContent(run.Content, data, [image]).ToBlocks().Select(ResultContent.GetText));
+    }
+
+    [Fact]
     public void Short_base64_is_kept_because_it_can_be_a_word()
     {
         var data = JsonElement.Parse("""{"name":"data"}""");

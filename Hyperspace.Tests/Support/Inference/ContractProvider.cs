@@ -35,6 +35,12 @@ internal sealed class ContractProvider(TimeProvider time, string quirk = "")
         ["The template opens the thinking (vLLM's basic_parsers.py)"] = request => new($$"""Not {"steps":[]} or {"lessons":[]}.</think>{{request.Answer}}"""),
         ["An error has status 200 (OpenRouter's error guide)"] = request =>
             request.Age == TimeSpan.Zero ? new Reply("") { Finish = "error", ChoiceError = new { code = 502, message = "Provider disconnected" } } : null,
+        ["An outage is only a finish reason (DeepSeek's API reference)"] = request =>
+            request.Age == TimeSpan.Zero ? new Reply("gen") { Finish = "insufficient_system_resource" } : null,
+        ["The limit counts against a small context (MoonshotAI/kimi-cli#2011)"] = request =>
+            request.Limit > 3000 ? Error(400, "Invalid request: Your request exceeded model token limit: 4096") : null,
+        ["A rate limit has the code of an empty account (DashScope's rate limit guide)"] = request =>
+            request.Age == TimeSpan.Zero ? Error(429, "Allocated quota exceeded. See error-code#token-limit", "insufficient_quota") : null,
         ["The finish reason is unknown (Together's API reference)"] = request => new(request.Answer) { Finish = "eos" },
         ["A rate limit asks for two seconds (OpenAI's rate limit guide)"] = request =>
             request.Age < TimeSpan.FromSeconds(1.9) ? Error(429, "Rate limit reached.", "rate_limit_exceeded") with { RetryAfter = "2" } : null,
@@ -68,6 +74,7 @@ internal sealed class ContractProvider(TimeProvider time, string quirk = "")
             "longer than",
             new("") { Status = 400, Body = new { error = "the prompt is longer than the context length currently available to the model" } }
         ),
+        ["An empty account is reported in Chinese (Zhipu's error codes)"] = (FaultKind.Account, "欠费", Error(429, "您的账户已欠费", "1113")),
         ["The model is unknown (OpenAI's error guide)"] = (
             FaultKind.Parameter,
             "does not exist",

@@ -65,11 +65,12 @@ public sealed record ChatApi(string Path)
 
     /// <summary>Returns the result of an answer that ended for a reason, in any provider's words.</summary>
     internal static Completion End(string text, string? reason) =>
-        reason?.Split(':')[0].ToUpperInvariant() switch
+        FinishReasons.Classify(reason) switch
         {
-            "LENGTH" or "MODEL_LENGTH" or "MAX_TOKENS" or "MAX_OUTPUT_TOKENS" or "MODEL_CONTEXT_WINDOW_EXCEEDED" => new(text) { IsCutOff = true },
-            "CONTENT_FILTER" or "REFUSAL" => Completion.Failed(new(FaultKind.Content, 0, "A content filter stopped the answer.")),
-            "ERROR" or "ABORT" => Completion.Failed(new(FaultKind.Outage, 0, "The provider interrupted the answer.")),
+            Finish.OutputLimit => new(text) { IsCutOff = true },
+            Finish.ContextFull => Completion.Failed(new(FaultKind.Size, 0, "The answer filled the model's context.")),
+            Finish.Filtered => Completion.Failed(new(FaultKind.Content, 0, "A content filter stopped the answer.")),
+            Finish.Interrupted => Completion.Failed(new(FaultKind.Outage, 0, "The provider interrupted the answer.")),
             _ => new(text),
         };
 
