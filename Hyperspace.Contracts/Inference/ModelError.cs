@@ -16,6 +16,9 @@ public sealed record ModelError(int Status, string Code, string Message)
     /// <summary>The time for which a busy provider asks the client to wait, or null.</summary>
     public TimeSpan? RetryAfter { get; init; }
 
+    /// <summary>Whether the code and the message can describe this peer's account at its provider, so that no buyer may see them.</summary>
+    public bool IsConfidential { get; init; }
+
     /// <summary>The code of a prompt that does not fit the model's context. OpenAI clients compact their history when they receive it.</summary>
     public const string ContextLengthExceeded = "context_length_exceeded";
 

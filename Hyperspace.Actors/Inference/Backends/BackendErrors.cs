@@ -22,7 +22,7 @@ internal static class BackendErrors
     {
         var reason = fault.Parameter is { } name && !fault.Reason.Contains(name, StringComparison.Ordinal) ? $"{fault.Reason} ({name})" : fault.Reason;
         reason = Conceal(reason);
-        return fault switch
+        ModelError error = fault switch
         {
             { Kind: FaultKind.Account } => AccountRefused with
             {
@@ -41,15 +41,24 @@ internal static class BackendErrors
             _ => ModelError.Unavailable($"The model server failed: {reason}"),
         };
 
+        // With any other status, providers name the organization, the project or the key.
+        var concernsRequest = fault is { Status: 400 or 422, Kind: FaultKind.Parameter or FaultKind.Size or FaultKind.Content };
+        return error with { IsConfidential = !concernsRequest };
+
         string Conceal(string text) => text.Replace(address.Url.Authority, "the backend", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Returns the error that a buyer may see. A fault of the seller's account or server discloses none of the provider's words.</summary>
+    /// <summary>Returns the error that a buyer may see. A fixed sentence of the same kind replaces a confidential one.</summary>
     public static ModelError ForBuyer(ModelError error) =>
         ProviderFault.From(error).Kind switch
         {
             FaultKind.Account => AccountRefused,
             FaultKind.Outage => Broken,
-            _ => error,
+            _ when !error.IsConfidential => error,
+            FaultKind.Size => error with { Message = "The prompt is too long for the seller's model or account. Shorten it, or choose another model." },
+            FaultKind.Content => error with { Message = "The content filter of the seller's provider refused the text. Change it, or choose another model." },
+            FaultKind.Busy => error with { Message = "The seller's provider is overloaded, or has reached a rate limit. Retry later." },
+            _ when error.Status == 404 => error with { Message = "The seller's provider does not serve this model. Choose another model." },
+            _ => ModelError.Invalid("The seller's model server does not support this request. Choose another model."),
         };
 }

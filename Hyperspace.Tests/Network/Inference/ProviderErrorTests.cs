@@ -25,6 +25,12 @@ public sealed class ProviderErrorTests : QuirkTest
         (500, """{"error":{"message":"REASON"}}""", FaultKind.Outage, "tool_failed", "Disk /srv/models is full"),
         (200, "{\n  \"error\": {\"code\": 402, \"message\": \"REASON\"}\n}", FaultKind.Account, "insufficient_quota", "Add more credits"),
         (200, """data: {"choices":[{"finish_reason":"error","error":{"code":429,"message":"REASON"}}]}""", FaultKind.Busy, "rate_limited", "Slow down"),
+        (429, """{"error":{"message":"REASON"}}""", FaultKind.Busy, "rate_limited", "Rate limit reached in organization org-acme"),
+        (429, """{"error":{"message":"REASON"}}""", FaultKind.Size, "context_length_exceeded", "Request too large for m in organization org-acme"),
+        (413, """{"error":{"message":"REASON"}}""", FaultKind.Size, "context_length_exceeded", "Request too large for m in organization org_acme"),
+        (403, """{"error":{"message":"REASON"}}""", FaultKind.Content, "content_filter", "The content policy of team acme forbids this"),
+        (404, """[{"error":{"message":"REASON"}}]""", FaultKind.Parameter, "model_not_found", "projects/acme/models/m was not found"),
+        (422, """{"detail":"REASON"}""", FaultKind.Parameter, "invalid_params", "Extra inputs are not permitted"),
     ];
 
     [Theory]
@@ -41,7 +47,7 @@ public sealed class ProviderErrorTests : QuirkTest
             var error = Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync())).Error;
 
             Assert.Equal((kind, code), (ProviderFault.From(error.Status, error.Code, error.Message).Kind, error.Code));
-            Assert.True(error.Message.Contains(reason) != (isAtMember && kind is FaultKind.Account or FaultKind.Outage), error.Message);
+            Assert.True(error.Message.Contains(reason) != (isAtMember && (kind == FaultKind.Account || status is not (400 or 422))), error.Message);
             Assert.DoesNotContain(QuirkyProvider.Key, error.Message);
             Assert.Equal(kind == FaultKind.Outage ? 2 : 1, Provider.Requests.Count);
 
@@ -52,6 +58,23 @@ public sealed class ProviderErrorTests : QuirkTest
 
         var expected = isAtMember ? (ulong)(Rows.Length * QuirkyProvider.Tokens) : 0;
         await Network.PollAsync(() => Network.RunAsync(TestModels.GetBooksAsync(Member.Api)), books => books.Earned == expected);
+    }
+
+    [Theory]
+    [InlineData(Chat, Question)]
+    [InlineData("embeddings", "\"input\":\"Hello\"")]
+    public async Task Buyer_sees_neither_the_words_nor_the_code_of_an_error_that_names_the_account(string api, string fields)
+    {
+        await StartAsync(isAtMember: true, api == Chat ? ModelFeatures.Chat : ModelFeatures.Embeddings);
+        foreach (var (status, expected) in new[] { (404, 404), (413, 400), (501, 400), (429, 429) })
+        {
+            Provider.Respond = _ => QuirkyProvider.Error(status, "Not for organization acme", "acme_refused");
+
+            var response = await PostAsync(api, fields);
+
+            Assert.Equal(expected, response.Status);
+            Assert.DoesNotContain("acme", response.Text);
+        }
     }
 
     [Fact]

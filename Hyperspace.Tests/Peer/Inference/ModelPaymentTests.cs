@@ -97,7 +97,7 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
         {
             using var response = await PostAsync(http, $"0 {sent}");
             Assert.Equal(expected, (int)response.StatusCode);
-            Assert.Equal(sent == expected, (await response.Content.ReadAsStringAsync()).Contains("backend's reason", StringComparison.Ordinal));
+            Assert.Equal(sent == 400, (await response.Content.ReadAsStringAsync()).Contains("backend's reason", StringComparison.Ordinal));
         }
 
         using var broken = await PostAsync(http, "5 break");
