@@ -50,6 +50,9 @@ public sealed record ChatRequest
     /// <summary>The maximum number of output tokens, or null if the client set none. A buyer's request to a backend always has a positive value.</summary>
     public int? MaxTokens { get; init; }
 
+    /// <summary>Whether the client set no limit. A peer may then add <see cref="MaxTokens"/>, which is lowered if the model refuses it.</summary>
+    public bool HasDefaultLimit { get; init; }
+
     /// <summary>The names and values of the fields that are left out if the model refuses them, because the client did not write them in this API.</summary>
     public IReadOnlyDictionary<string, string> OptionalFields { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
@@ -94,6 +97,7 @@ public sealed record ChatRequest
             Body = body,
             ForcesToolChoice = HasForcedChoice(json),
             MaxTokens = (int?)GetInteger(GetTokenLimit(json)),
+            HasDefaultLimit = GetTokenLimit(json) is null,
             Needs =
                 ModelFeatures.Chat
                 | (json["tools"] is JsonArray { Count: > 0 } ? ModelFeatures.Tools : ModelFeatures.None)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Models.Chat;
@@ -18,31 +19,61 @@ internal sealed class BackendRequest
     private static readonly string[] HistoryFields = [.. ProviderState.Names, "reasoning_content"];
 
     private readonly Dictionary<string, OptionalParameters.Trial> _trials;
+    private readonly ConcurrentDictionary<string, int>? _refusedLimits;
+    private readonly string _model;
+    private int? _refusedLimit;
 
-    /// <summary>Takes a body, and omits the fields that its model is known to refuse.</summary>
-    public BackendRequest(JsonObject body, OptionalParameters refused)
+    /// <summary>Takes a body, and changes the fields that its model is known to refuse.</summary>
+    /// <param name="body">The body.</param>
+    /// <param name="refused">The fields that the server's models refuse.</param>
+    /// <param name="refusedLimits">The lowest output limit that each model has refused, or null if the body's limit must not be lowered.</param>
+    public BackendRequest(JsonObject body, OptionalParameters refused, ConcurrentDictionary<string, int>? refusedLimits = null)
     {
         Body = body;
+        _model = body["model"].Text()!;
+        _refusedLimits = refusedLimits;
         _trials = AddedFields
             .Where(body.ContainsKey)
-            .ToDictionary(name => name, name => refused.Begin(body["model"].Text()!, new Dictionary<string, string> { [name] = "" }));
+            .ToDictionary(name => name, name => refused.Begin(_model, new Dictionary<string, string> { [name] = "" }));
         foreach (var name in _trials.Values.SelectMany(trial => trial.Omitted))
         {
             Omit(name);
+        }
+
+        while (CanLowerLimit && _refusedLimits!.TryGetValue(_model, out var tooHigh) && Limit >= tooHigh)
+        {
+            Body[LimitName] = Limit / 2;
         }
     }
 
     /// <summary>The body of the next attempt.</summary>
     public JsonObject Body { get; }
 
+    private string LimitName => Body.ContainsKey(NewLimit) ? NewLimit : OldLimit;
+
+    private int? Limit => (int?)Body[LimitName];
+
+    private bool CanLowerLimit => _refusedLimits is not null && Limit >= 2 * OutputLimits.MinTokens;
+
     /// <summary>Changes the field that a fault names. Returns whether to repeat the request.</summary>
-    public bool TryAdapt(ProviderFault fault)
+    public bool TryAdapt(ProviderFault fault) => (fault.Kind == FaultKind.Parameter && TryOmit(fault)) || TryLowerLimit(fault);
+
+    /// <summary>Remembers the changes after an attempt has succeeded.</summary>
+    public void Confirm()
     {
-        if (fault.Kind != FaultKind.Parameter)
+        foreach (var trial in _trials.Values)
         {
-            return false;
+            trial.Confirm();
         }
 
+        if (_refusedLimit is { } limit)
+        {
+            _refusedLimits![_model] = limit;
+        }
+    }
+
+    private bool TryOmit(ProviderFault fault)
+    {
         if (HistoryFields.Where(fault.Names).Any(RemoveFromHistory))
         {
             return true;
@@ -57,13 +88,17 @@ internal sealed class BackendRequest
         return true;
     }
 
-    /// <summary>Remembers the changes after an attempt has succeeded.</summary>
-    public void Confirm()
+    // Some servers count the limit against the context. That depends on the prompt, so it is not remembered.
+    private bool TryLowerLimit(ProviderFault fault)
     {
-        foreach (var trial in _trials.Values)
+        if (!CanLowerLimit || !(fault.Kind == FaultKind.Size || OutputLimits.IsRefused(fault)))
         {
-            trial.Confirm();
+            return false;
         }
+
+        _refusedLimit = fault.Kind == FaultKind.Size ? _refusedLimit : Limit;
+        Body[LimitName] = Limit / 2;
+        return true;
     }
 
     private static bool IsRefused(string name, ProviderFault fault) => name == OldLimit ? OutputLimits.NeedsOtherName(fault) : fault.Names(name);

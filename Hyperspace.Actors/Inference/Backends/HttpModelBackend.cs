@@ -47,6 +47,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         );
 
     private readonly OptionalParameters _refused = new();
+    private readonly ConcurrentDictionary<string, int> _refusedLimits = new();
     private readonly ConcurrentDictionary<(string Api, string Model), (Lazy<Task<int>> Status, long AskedAt)> _probes = new();
 
     private bool IsOllama => address.Kind == BackendKind.Ollama;
@@ -87,7 +88,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                 events.Clear();
                 try
                 {
-                    response ??= await SendChatAsync(new(body!, _refused), idle.Token).ConfigureAwait(false);
+                    response ??= await SendChatAsync(new(body!, _refused, request.HasDefaultLimit ? _refusedLimits : null), idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
                         error = BackendErrors.From(await ReadFaultAsync(response, idle.Token).ConfigureAwait(false), address);

@@ -36,7 +36,9 @@ internal abstract record ModelJob(string Model, ModelFeatures Needs, long Estima
 
             json["model"] = wire.Model;
             json["max_completion_tokens"] = wire.MaxTokens;
-            return ChatRequest.TryCreate(json, out var request, out var error) ? (new ChatJob(request), null) : (null, error);
+            return ChatRequest.TryCreate(json, out var request, out var error)
+                ? (new ChatJob(request with { HasDefaultLimit = wire.HasDefaultLimit }), null)
+                : (null, error);
         }
         catch (JsonException)
         {
@@ -74,6 +76,7 @@ internal sealed record ChatJob(ChatRequest Request) : ModelJob(Request.Model, Re
             Model = offer.Name,
             Chat = UnsafeByteOperations.UnsafeWrap(Request.Body),
             MaxTokens = (uint)offer.GetMaxTokens(Request),
+            HasDefaultLimit = Request.HasDefaultLimit,
         };
 
     public override string GetText() => Encoding.UTF8.GetString(Request.Body.Span);

@@ -5,6 +5,8 @@ using Akka.Actor;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -111,6 +113,32 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         }
 
         Assert.Equal((Deposit, 0UL), (await shop.SettleAsync(payer), (await shop.GetChannelAsync(channel)).Spent.MicroUnits));
+    }
+
+    [ThoroughFact]
+    public async Task Added_limit_is_lowered_and_a_providers_rate_limit_hides_the_sellers_account()
+    {
+        const string Body = """{"model":"capped","messages":[{"role":"user","content":"Hello"}]}""";
+        var provider = new QuirkyProvider
+        {
+            RetryAfter = "7",
+            Respond = request =>
+                (int)request["max_tokens"]! > 2048
+                    ? QuirkyProvider.Error(400, "max_tokens is too large")
+                    : QuirkyProvider.Error(429, "Rate limit reached in organization org-acme"),
+        };
+        await using var site = await LoopbackSite.StartAsync(provider.Map);
+        var url = new Uri(site.Urls.First());
+        var payer = await shop.CreatePayerAsync("capped");
+        var model = new SoldModel(new("capped", default, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, QuirkyProvider.Key), 1);
+        var sell = new ModelCommands.Sell(url, [], new ModelPrice(1_000_000, 1_000_000, 1_000_000), new(Audience.Public));
+        await shop.Registry.Get<ActorKeys.Models>().Ask<SoldModels>(new AddModels(sell, [model]), HangGuard.Timeout);
+
+        using var response = await shop.PostAsync(Body, await shop.SignPermitAsync(payer, Body));
+
+        Assert.Equal((HttpStatusCode.TooManyRequests, "7"), (response.StatusCode, $"{response.Headers.RetryAfter}"));
+        Assert.DoesNotContain("acme", await response.Content.ReadAsStringAsync());
+        Assert.Equal(0UL, await shop.SettleAsync(payer));
     }
 
     [ThoroughFact]

@@ -83,6 +83,37 @@ public sealed class OptionalFieldTests : QuirkTest
         Assert.Equal(9, (int?)Provider.Requests.Last()[expected == 200 ? "max_completion_tokens" : "max_tokens"]);
     }
 
+    // Sources: the errors of OpenAI, Groq and vLLM.
+    [Theory]
+    [InlineData("max_tokens is too large. This model supports at most 4096 completion tokens.", 4096, "8192 4096 4096")]
+    [InlineData("`max_tokens` must be less than or equal to `1024`", 1024, "8192 4096 2048 1024 1024")]
+    [InlineData("This model's maximum context length is 4096 tokens.", 4086, "8192 4096 2048 8192 4096 2048")]
+    public async Task Added_limit_is_halved_at_no_charge_and_only_a_models_cap_is_remembered(string reason, int cap, string limits)
+    {
+        await StartAsync(isAtMember: true);
+        Provider.Respond = request => (int)request["max_tokens"]! > cap ? QuirkyProvider.Error(400, reason) : QuirkyProvider.Refuse(request);
+
+        Assert.Contains("Hi", (await PostAsync(Chat, Question)).Text);
+        Assert.Contains("Hi", (await PostAsync("responses", "\"input\":\"Hello\"")).Text);
+
+        Assert.Equal(limits, string.Join(' ', Provider.Requests.Select(request => request["max_tokens"])));
+        Assert.Contains(reason[..9], (await PostAsync(Chat, Question + """, "max_tokens":8192""")).Text);
+        Assert.Equal(2 * QuirkyProvider.Tokens, await GetSpentTokensAsync());
+    }
+
+    [Fact]
+    public async Task Added_limit_that_is_always_refused_ends_with_the_reason_and_is_not_remembered()
+    {
+        await StartAsync(isAtMember: true);
+        Provider.Respond = _ => QuirkyProvider.Error(400, "Invalid schema for the tool max_tokens");
+        Assert.Contains("Invalid schema", (await PostAsync(Chat, Question)).Text);
+
+        Provider.Respond = request => QuirkyProvider.Refuse(request);
+        await PostAsync(Chat, Question);
+
+        Assert.Equal([8192, 4096, 2048, 1024, 8192], Provider.Requests.Select(request => (int)request["max_tokens"]!));
+    }
+
     [Fact]
     public async Task Refused_encoding_of_embeddings_is_omitted()
     {
