@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Contracts.Inference;
@@ -10,12 +11,16 @@ namespace Hyperspace.Actors.Inference.Backends;
 /// The body of one request to a model server, which loses the fields that this peer added if the server refuses them. A field is changed only if the refusal
 /// names it, because the seller's limit and usage depend on these fields, and a buyer can provoke other refusals.
 /// </summary>
-internal sealed class BackendRequest
+internal sealed partial class BackendRequest
 {
     private const string OldLimit = "max_tokens";
     private const string NewLimit = "max_completion_tokens";
+    private const string Stream = "stream";
 
-    private static readonly string[] AddedFields = ["stream_options", "encoding_format", OldLimit];
+    private static readonly string[] AddedFields = ["stream_options", "encoding_format", OldLimit, Stream];
+
+    // Some models refuse a stream only together with one of these fields.
+    private static readonly string[] StreamConflicts = ["tools", "response_format", "logprobs"];
     private static readonly string[] HistoryFields = [.. ProviderState.Names, "reasoning_content"];
 
     private readonly Dictionary<string, OptionalParameters.Trial> _trials;
@@ -32,9 +37,10 @@ internal sealed class BackendRequest
         Body = body;
         _model = body["model"].Text()!;
         _refusedLimits = refusedLimits;
+        var conflicts = string.Concat(StreamConflicts.Where(body.ContainsKey));
         _trials = AddedFields
             .Where(body.ContainsKey)
-            .ToDictionary(name => name, name => refused.Begin(_model, new Dictionary<string, string> { [name] = "" }));
+            .ToDictionary(name => name, name => refused.Begin(_model, new Dictionary<string, string> { [name] = name == Stream ? conflicts : "" }));
         foreach (var name in _trials.Values.SelectMany(trial => trial.Omitted))
         {
             Omit(name);
@@ -48,6 +54,9 @@ internal sealed class BackendRequest
 
     /// <summary>The body of the next attempt.</summary>
     public JsonObject Body { get; }
+
+    /// <summary>Whether the next attempt asks for a stream. Ollama streams by default.</summary>
+    public bool IsStream => (bool?)Body[Stream] ?? true;
 
     private string LimitName => Body.ContainsKey(NewLimit) ? NewLimit : OldLimit;
 
@@ -101,11 +110,25 @@ internal sealed class BackendRequest
         return true;
     }
 
-    private static bool IsRefused(string name, ProviderFault fault) => name == OldLimit ? OutputLimits.NeedsOtherName(fault) : fault.Names(name);
+    private static bool IsRefused(string name, ProviderFault fault) =>
+        name switch
+        {
+            OldLimit => OutputLimits.NeedsOtherName(fault),
+            Stream => StreamWord().IsMatch($"{fault.Parameter} {fault.Reason}"),
+            _ => fault.Names(name),
+        };
+
+    [GeneratedRegex(@"\bstream(?:ing)?\b", RegexOptions.IgnoreCase)]
+    private static partial Regex StreamWord();
 
     private void Omit(string name)
     {
-        if (Body.Remove(name, out var value) && name == OldLimit)
+        if (name == Stream)
+        {
+            Body[Stream] = false;
+            Body.Remove("stream_options");
+        }
+        else if (Body.Remove(name, out var value) && name == OldLimit)
         {
             Body[NewLimit] = value;
         }

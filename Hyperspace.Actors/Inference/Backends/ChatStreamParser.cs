@@ -13,10 +13,13 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
 {
     private readonly List<(long Index, string? Id)> _calls = [];
     private readonly StateFragments _state = new();
-    private ArrayBufferWriter<byte>? _wholeBody;
+    private readonly ArrayBufferWriter<byte> _wholeBody = new();
     private TokenUsage _soFar;
     private TokenUsage? _usage;
     private string? _finishReason;
+
+    /// <summary>Whether the response is one JSON document instead of a stream.</summary>
+    public bool IsWhole { get; set; }
 
     /// <summary>The chunk or the body in which the server sent an error with status 200, or null.</summary>
     public JsonElement? Error { get; private set; }
@@ -46,16 +49,15 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             : new ChatEvent.Failed(ModelError.Invalid($"The answer's reasoning state exceeds {BackendLimits.MaxStateBytes} bytes. Lower max_tokens."));
     }
 
-    /// <summary>Reads the last line. Some servers send an error as a JSON document of several lines instead of a stream.</summary>
+    /// <summary>Reads the last line, and then the document if the response is not a stream.</summary>
     /// <exception cref="JsonException">The line or the document is malformed.</exception>
     public void ReadLast(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
     {
         Read(line, events);
-        if (_wholeBody is not null)
+        if (IsWhole)
         {
             using var document = StrictJson.Parse(_wholeBody.WrittenMemory);
-            var body = document.RootElement.Items().FirstOrDefault(document.RootElement);
-            Error = ProviderFault.FindError(body) is null ? null : body.Clone();
+            ReadChunk(document.RootElement.Items().FirstOrDefault(document.RootElement), events);
         }
     }
 
@@ -63,9 +65,10 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
     /// <exception cref="JsonException">The line is malformed.</exception>
     public void Read(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
     {
-        if (_wholeBody is not null || line.Span.Trim(" \r"u8) is [(byte)'{'] or [(byte)'['] or [(byte)'[', (byte)'{', ..])
+        // Some servers send an error as a document of several lines, although a stream was requested.
+        IsWhole |= line.Span.Trim(" \r"u8) is [(byte)'{'] or [(byte)'['] or [(byte)'[', (byte)'{', ..];
+        if (IsWhole)
         {
-            _wholeBody ??= new();
             _wholeBody.Write(_wholeBody.WrittenCount <= BackendLimits.MaxLineBytes ? line.Span : throw new JsonException("The body is too long."));
             return;
         }
@@ -82,7 +85,11 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         }
 
         using var document = StrictJson.Parse(line);
-        var chunk = document.RootElement;
+        ReadChunk(document.RootElement, events);
+    }
+
+    private void ReadChunk(JsonElement chunk, List<ChatEvent.Output> events)
+    {
         if (ProviderFault.FindError(chunk) is not null)
         {
             Error = chunk.Clone();
@@ -112,7 +119,6 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
     {
         var choice = chunk.At("choices").Items().FirstOrDefault();
         var usage = chunk.At("usage");
-        ReadDelta(choice.At("delta"), choice.At("logprobs").At("content"), chunk.At("timings"), events);
         var reason = choice.At("finish_reason").Text();
         if (reason is not (null or "" or "error" or "abort"))
         {
@@ -123,11 +129,13 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         {
             _usage = ProviderUsage.Read(usage);
         }
+
+        ReadDelta(choice.At(IsWhole ? "message" : "delta"), choice.At("logprobs").At("content"), chunk.At("timings"), events);
     }
 
     private void ReadDelta(JsonElement delta, JsonElement logprobs, JsonElement timings, List<ChatEvent.Output> events)
     {
-        var usage = GetRunningUsage(timings);
+        var usage = IsWhole && _usage is { } total ? total : GetRunningUsage(timings);
         var before = events.Count;
         var probabilities = logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null;
         var text = delta.At("content").JoinText() + delta.At("refusal").Text() + delta.At("audio").At("transcript").Text();
@@ -174,10 +182,10 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         var function = call.At("function");
         var index = call.At("index").Count();
         var id = call.At("id").Text() is { Length: > 0 } given ? given : null;
-        var isWhole = function.At("arguments").ValueKind == JsonValueKind.Object;
-        var arguments = isWhole ? function.At("arguments").GetRawText() : function.At("arguments").Text() ?? "";
+        var isObject = function.At("arguments").ValueKind == JsonValueKind.Object;
+        var arguments = isObject ? function.At("arguments").GetRawText() : function.At("arguments").Text() ?? "";
         var position = _calls.FindLastIndex(known => known.Index == index && (id is null || id == known.Id));
-        if (!isWhole && position >= 0)
+        if (!IsWhole && !isObject && position >= 0)
         {
             return new ChatEvent.ToolCall(position, Id: null, Name: null, arguments);
         }

@@ -88,7 +88,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                 events.Clear();
                 try
                 {
-                    response ??= await SendChatAsync(new(body!, _refused, request.HasDefaultLimit ? _refusedLimits : null), idle.Token).ConfigureAwait(false);
+                    response ??= await SendChatAsync(new(body!, _refused, request.HasDefaultLimit ? _refusedLimits : null), parser, idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
                         error = BackendErrors.From(await ReadFaultAsync(response, idle.Token).ConfigureAwait(false), address);
@@ -282,7 +282,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         }
     }
 
-    private async Task<HttpResponseMessage> SendChatAsync(BackendRequest request, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> SendChatAsync(BackendRequest request, ChatStreamParser parser, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -290,6 +290,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             if (response.IsSuccessStatusCode)
             {
                 request.Confirm();
+                parser.IsWhole = !request.IsStream;
                 return response;
             }
 

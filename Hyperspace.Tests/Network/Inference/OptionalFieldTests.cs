@@ -114,6 +114,49 @@ public sealed class OptionalFieldTests : QuirkTest
         Assert.Equal([8192, 4096, 2048, 1024, 8192], Provider.Requests.Select(request => (int)request["max_tokens"]!));
     }
 
+    [Theory]
+    [InlineData(true, Chat, "\n")]
+    [InlineData(true, Chat, "")]
+    [InlineData(false, "messages", "\n")]
+    public async Task Refused_stream_is_remembered_and_the_whole_answer_arrives(bool isAtMember, string api, string newLine)
+    {
+        const string Whole = """
+            {"choices": [{"finish_reason": "tool_calls", "message": {"content": "Hi", "reasoning_content": "Hmm", "tool_calls": [
+                {"id": "", "function": {"name": "first", "arguments": "{}"}, "extra_content": "Signed"},
+                {"id": "", "function": {"name": "second", "arguments": "{}"}}]}}],
+              "usage": {"prompt_tokens": 10, "completion_tokens": 3000}
+            }
+            """;
+        await StartAsync(isAtMember);
+        Provider.Respond = request =>
+            (bool)request["stream"]! || request.ContainsKey("stream_options")
+                ? QuirkyProvider.Error(400, "Your organization must be verified to stream this model.", "unsupported_value")
+                : (200, Whole.ReplaceLineEndings(newLine));
+
+        foreach (var isStream in new[] { false, true })
+        {
+            var text = (await PostAsync(api, Question, isStream)).Text;
+            Assert.All(["Hi", "Hmm", "first", "second"], part => Assert.Contains($"\"{part}\"", text));
+            Assert.Equal(api == Chat, text.Contains("Signed"));
+        }
+
+        Assert.Equal([true, false, false], Provider.Requests.Select(request => (bool)request["stream"]!));
+        Assert.Equal(2 * 3010, await GetSpentTokensAsync());
+    }
+
+    [Fact]
+    public async Task Stream_stays_after_a_refusal_of_another_combination_or_of_an_upstream_server()
+    {
+        await StartAsync(isAtMember: true);
+        Provider.Respond = request =>
+            (bool)request["stream"]!
+                ? QuirkyProvider.Error(400, request.ContainsKey("response_format") ? "JSON mode does not support streaming" : "The upstream server refused")
+                : (200, """{"choices":[{"finish_reason":"stop","message":{"content":"{}"}}]}""");
+
+        Assert.Equal(200, (await PostAsync(Chat, Question + """, "response_format":{"type":"json_object"}""")).Status);
+        Assert.Equal(400, (await PostAsync(Chat, Question)).Status);
+    }
+
     [Fact]
     public async Task Refused_encoding_of_embeddings_is_omitted()
     {
