@@ -88,7 +88,8 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                 events.Clear();
                 try
                 {
-                    response ??= await SendChatAsync(new(body!, _refused, request.HasDefaultLimit ? _refusedLimits : null), parser, idle.Token).ConfigureAwait(false);
+                    response ??= await SendChatAsync(new(body!, _refused, request.HasDefaultLimit ? _refusedLimits : null), parser, idle.Token)
+                        .ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
                         error = BackendErrors.From(await ReadFaultAsync(response, idle.Token).ConfigureAwait(false), address);

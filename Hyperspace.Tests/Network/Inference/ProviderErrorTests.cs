@@ -161,5 +161,7 @@ public sealed class ProviderErrorTests : QuirkTest
     }
 
     private Task<List<ChatEvent>> ChatAsync() =>
-        Network.RunAsync(Peer.Get<IInference>().ChatAsync(TestModels.Chat("m", maxTokens: 9), new() { Scope = ProjectScope.Unrestricted }, default).ToListAsync().AsTask());
+        Network.RunAsync(
+            Peer.Get<IInference>().ChatAsync(TestModels.Chat("m", maxTokens: 9), new() { Scope = ProjectScope.Unrestricted }, default).ToListAsync().AsTask()
+        );
 }

@@ -38,6 +38,24 @@ public sealed class ProviderStateTests : QuirkTest
         Assert.Contains("Signed", (await PostAsync(api, second, isStream)).Text);
     }
 
+    [Theory]
+    [InlineData(true, Chat, $"\"messages\":[{Hello},{Call},{Result}]")]
+    [InlineData(false, "messages", MessagesLoop)]
+    public async Task Reasoning_of_a_tool_call_returns_although_the_client_drops_it(bool isAtMember, string api, string second)
+    {
+        await StartAsync(isAtMember);
+        Provider.Respond = _ =>
+            QuirkyProvider.Answer(
+                """{"reasoning_content":"I \"need\""}""",
+                """{"reasoning_content":" it.","tool_calls":[{"id":"c1","function":{"name":"f"}}]}"""
+            );
+
+        await PostAsync(api, Question, isStream: true);
+        await PostAsync(api, second, isStream: true);
+
+        Assert.Equal("I \"need\" it.", (string?)Provider.Requests.Last()["messages"]![1]!["reasoning_content"]);
+    }
+
     [Fact]
     public async Task Chat_client_that_returns_the_whole_message_survives_a_restart()
     {

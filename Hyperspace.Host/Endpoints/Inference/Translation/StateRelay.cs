@@ -19,6 +19,7 @@ internal sealed class StateRelay(ResponseStore store, string? owner, RequestOrig
 {
     private readonly List<string> _callIds = [];
     private readonly StringBuilder _text = new();
+    private readonly StringBuilder _reasoning = new();
     private string _promptHash = "";
 
     /// <summary>Returns the request with the state that its earlier answers have lost.</summary>
@@ -56,6 +57,9 @@ internal sealed class StateRelay(ResponseStore store, string? owner, RequestOrig
             case ChatEvent.Text text when _text.Length < ModelApiLimits.MaxAnswerCharacters:
                 _text.Append(text.Value);
                 break;
+            case ChatEvent.Reasoning reasoning when _reasoning.Length < ModelApiLimits.MaxAnswerCharacters:
+                _reasoning.Append(reasoning.Value);
+                break;
             case ChatEvent.ToolCall { Id: { } id }:
                 _callIds.Add(id);
                 break;
@@ -63,7 +67,9 @@ internal sealed class StateRelay(ResponseStore store, string? owner, RequestOrig
                 Store(CreateAnswerKey($"{_text}"), state);
                 break;
             case ChatEvent.Finished finished:
-                var byCall = finished.State.ToLookup(state => state.Call ?? 0);
+                // DeepSeek and Kimi need the reasoning back, but only with tool calls.
+                ProviderState[] thoughts = _reasoning.Length == 0 ? [] : [new(Call: null, "reasoning_content", JsonSplices.Quote($"{_reasoning}"))];
+                var byCall = finished.State.Concat(thoughts).ToLookup(state => state.Call ?? 0);
                 foreach (var (index, callId) in _callIds.Index())
                 {
                     StoreCall(callId, [.. byCall[index]]);
