@@ -26,7 +26,12 @@ internal static class BackendErrors
         {
             { Kind: FaultKind.Account } => AccountRefused with
             {
-                Code = fault.Status == 401 ? "invalid_api_key" : AccountRefused.Code,
+                Code = fault.Status switch
+                {
+                    401 => "invalid_api_key",
+                    403 => ProviderFault.DeniedCode,
+                    _ => AccountRefused.Code,
+                },
                 Message = $"The provider refused this peer's account: {reason}",
             },
             { Kind: FaultKind.Size } => new(400, ModelError.ContextLengthExceeded, reason),
@@ -52,6 +57,7 @@ internal static class BackendErrors
     public static ModelError ForBuyer(ModelError error) =>
         ProviderFault.From(error).Kind switch
         {
+            FaultKind.Account when error.Code == ProviderFault.DeniedCode => AccountRefused with { Code = error.Code },
             FaultKind.Account => AccountRefused,
             FaultKind.Outage => Broken,
             _ when !error.IsConfidential => error,

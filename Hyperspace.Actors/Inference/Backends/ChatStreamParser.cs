@@ -32,9 +32,10 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             return new ChatEvent.Failed(ModelError.Unavailable("The model's response ended without a finish reason, so it is incomplete. Retry the request."));
         }
 
-        var reason = _finishReason switch
+        var reason = FinishReasons.Classify(_finishReason) switch
         {
-            "length" or "content_filter" => _finishReason,
+            Finish.OutputLimit or Finish.ContextFull => "length",
+            Finish.Filtered => "content_filter",
             _ => _calls.Count > 0 ? "tool_calls" : "stop",
         };
         var usage = _usage switch
@@ -120,7 +121,7 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         var choice = chunk.At("choices").Items().FirstOrDefault();
         var usage = chunk.At("usage");
         var reason = choice.At("finish_reason").Text();
-        if (reason is not (null or "" or "error" or "abort"))
+        if (!string.IsNullOrEmpty(reason) && FinishReasons.Classify(reason) != Finish.Interrupted)
         {
             _finishReason = reason;
         }

@@ -38,6 +38,9 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     /// <summary>The <see cref="Code"/> of a request that had no answer in time.</summary>
     public const string TimeoutCode = "timeout";
 
+    /// <summary>The <see cref="Code"/> of a mesh model's error if its provider returned status 403.</summary>
+    public const string DeniedCode = "permission_denied";
+
     private const int MaxReasonLength = 600;
     private const int MaxCodeLength = 100;
 
@@ -54,7 +57,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     public string? StandardCode =>
         Kind switch
         {
-            FaultKind.Account when !IsOwnBudget => "insufficient_quota",
+            FaultKind.Account when !IsOwnBudget && Code is not DeniedCode => "insufficient_quota",
             FaultKind.Size => ModelError.ContextLengthExceeded,
             FaultKind.Content => "content_filter",
             FaultKind.Busy => "rate_limited",
@@ -89,7 +92,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
         };
 
     /// <summary>Whether the refusal may concern only this prompt, although its words do not show that. A firewall refuses text with status 403.</summary>
-    public bool MayConcernPrompt => this is { Kind: FaultKind.Parameter, Status: 400 or 422 } or { Status: 403 };
+    public bool MayConcernPrompt => this is { Kind: FaultKind.Parameter, Status: 400 or 422 } or { Status: 403 } or { Code: DeniedCode };
 
     private bool IsOwnBudget => this is { Status: 402, Code: "budget_exceeded" };
 
@@ -187,6 +190,7 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
             _ when AccountWords().IsMatch(text) => FaultKind.Account,
             _ when ContentWords().IsMatch(text) => FaultKind.Content,
             403 => FaultKind.Account,
+            502 when text.StartsWith(DeniedCode, StringComparison.Ordinal) => FaultKind.Account,
             413 => FaultKind.Size,
             _ when SizeWords().IsMatch(text) => FaultKind.Size,
             400 or 422 when LengthWords().IsMatch(text) => FaultKind.Size,

@@ -18,7 +18,7 @@ public sealed class ProviderErrorTests : QuirkTest
         (400, """{"error":"REASON"}""", FaultKind.Size, "context_length_exceeded", "the prompt is longer than the context length"),
         (400, """{"error":{"message":"REASON"}}""", FaultKind.Account, "insufficient_quota", EmptyAccount),
         (429, """{"error":{"type":"insufficient_quota","message":"REASON"}}""", FaultKind.Account, "insufficient_quota", "You exceeded your current quota"),
-        (403, $$$"""{"error":{"message":"REASON {{{QuirkyProvider.Key}}}"}}""", FaultKind.Account, "insufficient_quota", "Key disabled:"),
+        (403, $$$"""{"error":{"message":"REASON {{{QuirkyProvider.Key}}}"}}""", FaultKind.Account, "permission_denied", "Key disabled:"),
         (400, """{"error":{"code":"content_filter","message":"REASON"}}""", FaultKind.Content, "content_filter", "The response was filtered"),
         (400, """[{"error":{"code":400,"message":"REASON"}}]""", FaultKind.Parameter, "invalid_params", "Unknown name seed"),
         (529, """{"error":{"type":"overloaded_error","message":"REASON"}}""", FaultKind.Busy, "rate_limited", "Overloaded"),

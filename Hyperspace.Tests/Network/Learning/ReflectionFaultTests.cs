@@ -60,7 +60,7 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         var progress = await GetProgressAsync(_peer);
         Assert.True(progress is { Unread: 1, Skipped: 0 }, progress.Summary);
-        Assert.Matches("(?s)Reason: No.*next attempt", progress.Summary);
+        Assert.Matches(@"(?s)Reason: .*No\..*next attempt", progress.Summary);
 
         _provider.Override = _ => null;
         await AwaitLessonsAsync(_peer, 3, TimeSpan.FromMinutes(6));
