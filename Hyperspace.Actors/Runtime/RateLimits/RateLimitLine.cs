@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Runtime.RateLimits;
 /// </summary>
 internal sealed class RateLimitLine : IDisposable
 {
-    // Lines for one server would otherwise keep their order, and the first could take all of its capacity.
-    private const double MaxJitter = 0.1;
+    // A line that the server has just served pauses longer by this fraction, so that the server's other lines overtake it.
+    private const double YieldFraction = 0.1;
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(1);
@@ -22,7 +22,7 @@ internal sealed class RateLimitLine : IDisposable
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private TimeSpan _backoff;
-    private double _jitter;
+    private double _yield;
     private int _answers;
     private DateTimeOffset _pausedUntil;
     private DateTimeOffset _nextAt;
@@ -90,7 +90,7 @@ internal sealed class RateLimitLine : IDisposable
             if (now >= _pausedUntil)
             {
                 _backoff = TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, InitialBackoff.Ticks, MaxBackoff.Ticks));
-                _jitter = MaxJitter * Random.Shared.NextDouble();
+                _yield = _answers > 0 ? YieldFraction : 0;
             }
 
             _answers = 0;
@@ -98,7 +98,7 @@ internal sealed class RateLimitLine : IDisposable
             if (now + pause > Limit.RetryAt)
             {
                 Limit = Limit with { RetryAt = now + pause };
-                _pausedUntil = Limit.RetryAt + ((pause < MaxBackoff ? pause : MaxBackoff) * _jitter);
+                _pausedUntil = Limit.RetryAt + ((pause < MaxBackoff ? pause : MaxBackoff) * _yield);
             }
 
             foreach (var late in _waiting.Where(waiter => Limit.RetryAt >= waiter.Deadline).ToList())
