@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
@@ -456,9 +457,25 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
     private static bool IsTransportFailure(Exception e, CancellationToken cancellationToken) =>
         FailureReasons.IsHttpFailure(e) || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
-    private async Task CancelAsync(A2aClient client, string task)
+    /// <summary>Cancels a task. If the agent returns status 429, the request waits in the background.</summary>
+    private Task CancelAsync(A2aClient client, string task)
     {
-        using var limit = new CancellationTokenSource(CancelTimeout, time);
+        var limited = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return Task.WhenAny(SendCancelAsync(client, task, limited), limited.Task).Unwrap();
+    }
+
+    private async Task SendCancelAsync(A2aClient client, string task, TaskCompletionSource limited)
+    {
+        using var limit = new TimedCancellation(CancelTimeout, time);
+        using var waiting = new RateLimitScope(ToolLimits.MaxRunDuration, time, limit.Token)
+        {
+            Partition = "cancel",
+            OnLimited = _ =>
+            {
+                limit.Restart(ToolLimits.MaxRunDuration);
+                limited.TrySetResult();
+            },
+        };
         try
         {
             await client.CancelTaskAsync(task, limit.Token).ConfigureAwait(false);

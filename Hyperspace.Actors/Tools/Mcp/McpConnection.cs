@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -59,6 +60,9 @@ internal sealed class McpConnection : IAsyncDisposable
 
     /// <summary>A warning that <see cref="Tools"/> may be incomplete, or null if the server's list ended normally.</summary>
     public string? ToolListWarning => _tools.Current.Warning;
+
+    /// <inheritdoc cref="McpToolCache.Limit"/>
+    public RateLimit? ListLimit => _tools.Limit;
 
     /// <summary>The process id of a stdio server, or null for an HTTP server.</summary>
     public int? ProcessId => _process?.Id;
@@ -282,8 +286,10 @@ internal sealed class McpConnection : IAsyncDisposable
                 await NotifyCanceledAsync(id).ConfigureAwait(false);
                 await responseTask.WaitAsync(AbandonedResponseTimeout, _time).ConfigureAwait(false);
             }
-            else if (!IsStateless)
+            else if (!IsStateless && RateLimitScope.Current is not { HasRunNothing: true })
             {
+                // The notification keeps waiting for a busy server after the timeout.
+                using var limits = new RateLimitScope(ToolLimits.MaxRunDuration, _time, CancellationToken.None) { Partition = "cancel" };
                 await NotifyCanceledAsync(id).WaitAsync(CancelTimeout, _time).ConfigureAwait(false);
             }
         }

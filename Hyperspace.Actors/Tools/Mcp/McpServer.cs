@@ -36,8 +36,8 @@ internal sealed class McpServer(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
-    // The time after the end of a limit within which the tools have been requested again.
-    private static readonly TimeSpan MaxListDelay = TimeSpan.FromSeconds(10);
+    // The time between handshakes with a server whose limit does not end by itself, such as an empty account.
+    private static readonly TimeSpan LimitRetryDelay = TimeSpan.FromSeconds(10);
 
     // Not cached for a login, whose tokens are renewed.
     private CredentialMask? _mask;
@@ -53,7 +53,7 @@ internal sealed class McpServer(
     private int _failures;
     private DateTimeOffset _retryAt;
 
-    // The latest limit that a handshake or a list has met. The task completes when the current handshake meets its first.
+    // The latest limit that a handshake has met. The task completes when the current handshake meets its first.
     private volatile RateLimit? _limit;
     private TaskCompletionSource _limited = new();
     private bool _hasFailedByLimit;
@@ -132,7 +132,7 @@ internal sealed class McpServer(
         while (true)
         {
             var (connection, refusal) = await TryConnectAsync(timeout, ignoreBackoff, cancellationToken).ConfigureAwait(false);
-            if (refusal?.Code != ErrorCodes.BackendLimited || !await TryPauseAsync(cancellationToken).ConfigureAwait(false))
+            if (refusal?.Code != ErrorCodes.BackendLimited || !await TryPauseAsync(_limit!, cancellationToken).ConfigureAwait(false))
             {
                 return (connection, refusal);
             }
@@ -142,31 +142,24 @@ internal sealed class McpServer(
     /// <summary>Updates a connection's tool list if it is due. Returns a refusal if the server reported a change and the new list is unavailable.</summary>
     public async Task<Refusal?> RefreshAsync(McpConnection connection, CancellationToken cancellationToken)
     {
-        while (!await TryRefreshAsync(connection, cancellationToken).ConfigureAwait(false))
+        while (!await connection.RefreshAsync(cancellationToken).ConfigureAwait(false))
         {
-            if (_limit is not { } limit || limit.RetryAt + MaxListDelay < time.GetUtcNow())
+            if (connection.ListLimit is not { } limit)
             {
                 return new(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly.");
             }
 
-            if (!await TryPauseAsync(cancellationToken).ConfigureAwait(false))
+            if (!await TryPauseAsync(limit, cancellationToken).ConfigureAwait(false))
             {
-                return CreateLimitRefusal();
+                return limit.ToRefusal(time.GetUtcNow());
             }
         }
 
         return null;
     }
 
-    // The cached list usually stays valid, so the request does not wait for a busy server.
-    private async Task<bool> TryRefreshAsync(McpConnection connection, CancellationToken cancellationToken)
-    {
-        using var once = new RateLimitScope(TimeSpan.Zero, time, cancellationToken) { OnLimited = limit => _limit = limit };
-        return await connection.RefreshAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    private async Task<bool> TryPauseAsync(CancellationToken cancellationToken) =>
-        RateLimitScope.Current is { } scope && await scope.TryPauseAsync(_limit!, cancellationToken).ConfigureAwait(false);
+    private static async Task<bool> TryPauseAsync(RateLimit limit, CancellationToken cancellationToken) =>
+        RateLimitScope.Current is { } scope && await scope.TryPauseAsync(limit, cancellationToken).ConfigureAwait(false);
 
     private async Task<(McpConnection? Connection, Refusal? Refusal)> TryConnectAsync(TimeSpan timeout, bool ignoreBackoff, CancellationToken cancellationToken)
     {
@@ -423,7 +416,7 @@ internal sealed class McpServer(
             _hasFailedByLimit = true;
             _requiresCredentials = false;
             _lastError = CreateLimitRefusal().Message;
-            _retryAt = limit.IsBusy ? limit.RetryAt : time.GetUtcNow() + MaxListDelay;
+            _retryAt = limit.IsBusy ? limit.RetryAt : time.GetUtcNow() + LimitRetryDelay;
         }
     }
 

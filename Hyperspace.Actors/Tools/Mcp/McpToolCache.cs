@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Mcp;
@@ -18,12 +19,15 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private McpToolList? _current;
     private DateTimeOffset _listedAt;
-    private DateTimeOffset _failedAt;
+    private DateTimeOffset _retryAt;
     private volatile bool _listChanged;
     private volatile bool _isExpired;
 
     /// <summary>The most recent list. Available once <see cref="RelistAsync"/> has succeeded.</summary>
     public McpToolList Current => _current ?? throw new InvalidOperationException("The tools have not been listed yet.");
+
+    /// <summary>The limit that kept the latest refresh from running, or null.</summary>
+    public RateLimit? Limit { get; private set; }
 
     /// <summary>Records that the server reported a change.</summary>
     public void Invalidate()
@@ -67,7 +71,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
         await _listLock.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (IsStale() && time.GetUtcNow() - _failedAt > RetryDelay)
+            if (IsStale() && time.GetUtcNow() >= _retryAt)
             {
                 await TryListAsync(cancellationToken).ConfigureAwait(false);
             }
@@ -89,7 +93,11 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
         {
             while (true)
             {
-                await RefreshAsync(cancellationToken).ConfigureAwait(false);
+                while (!await RefreshAsync(cancellationToken).ConfigureAwait(false) && Limit is not null)
+                {
+                    await Task.Delay(Clamp(_retryAt - time.GetUtcNow(), MinRefreshDelay), time, cancellationToken).ConfigureAwait(false);
+                }
+
                 if (!ReferenceEquals(Current.Tools, lastReported))
                 {
                     lastReported = Current.Tools;
@@ -109,18 +117,26 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
         }
     }
 
+    private static TimeSpan Clamp(TimeSpan delay, TimeSpan min) => TimeSpan.FromTicks(Math.Clamp(delay.Ticks, min.Ticks, MaxRefreshDelay.Ticks));
+
     private bool IsStale() => _listChanged || _isExpired || time.GetUtcNow() - _listedAt > Lifetime;
 
     private async Task TryListAsync(CancellationToken cancellationToken)
     {
         using var timeout = new TimedCancellation(ListTimeout, time, cancellationToken);
+
+        // The cached list usually stays valid, so the request does not hold the lock while the server is busy.
+        using var once = new RateLimitScope(TimeSpan.Zero, time, timeout.Token);
         try
         {
             await ListAsync(timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            _failedAt = time.GetUtcNow();
+            var now = time.GetUtcNow();
+            var minDelay = Limit is null && once.Limit is { IsBusy: true } ? MinRefreshDelay : RetryDelay;
+            Limit = once.Limit;
+            _retryAt = now + Clamp(Limit?.RetryAt - now ?? TimeSpan.Zero, minDelay);
         }
     }
 
@@ -144,6 +160,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
     private void Store(McpToolList list)
     {
         _listedAt = time.GetUtcNow();
+        (Limit, _retryAt) = (null, default);
         if (_current is not null && _current.HasSameTools(list))
         {
             // The watcher compares the tools by reference.
