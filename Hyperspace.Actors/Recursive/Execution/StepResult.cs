@@ -72,9 +72,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         }
 
         // A repeated call recovers the outcome of a wait as a result.
-        if (TurnOutcomes.OfResult(result) == TurnOutcome.Limited)
+        if (TurnOutcomes.OfResult(result) is TurnOutcome.Limited or TurnOutcome.Absent)
         {
-            return From(ErrorText.Parse(result.Error!), zero);
+            return From(ErrorText.Parse(result.Error!) with { IsUnsent = true }, zero);
         }
 
         // Another worker would spend its time on an equally large output.

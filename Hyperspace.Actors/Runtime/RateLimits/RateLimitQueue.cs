@@ -93,17 +93,18 @@ internal sealed class RateLimitQueue
             };
     }
 
-    /// <summary>Returns whether the request has its turn, or null if the deadline has passed.</summary>
+    /// <summary>Returns whether the request has its turn, or null if the deadline has passed or the peer is stopping.</summary>
     private static async Task<bool?> WaitAsync(RateLimitLine line, RateLimitScope scope, bool goesFirst, CancellationToken cancellationToken)
     {
         scope.Record(line.Limit);
         var left = scope.Deadline - scope.Time.GetUtcNow();
-        using var wait = new TimedCancellation(left > TimeSpan.Zero ? left : TimeSpan.Zero, scope.Time, scope.Stop, cancellationToken);
+        var draining = scope.HasRunNothing ? scope.Draining : CancellationToken.None;
+        using var wait = new TimedCancellation(left > TimeSpan.Zero ? left : TimeSpan.Zero, scope.Time, scope.Stop, draining, cancellationToken);
         try
         {
             return await line.WaitAsync(scope.Deadline, goesFirst, wait.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (wait.TimedOut)
+        catch (OperationCanceledException) when (wait.TimedOut || draining.IsCancellationRequested)
         {
             return null;
         }

@@ -43,6 +43,9 @@ internal sealed class RateLimitScope : IDisposable
     /// <summary>Receives each limit that a request meets. The callback must not block.</summary>
     public Action<RateLimit>? OnLimited { get; init; }
 
+    /// <summary>Ends the waits of work that has run nothing, because the peer is stopping. A request that may be running is not affected.</summary>
+    public CancellationToken Draining { get; init; }
+
     /// <summary>The latest limit that a request has met, or null.</summary>
     public RateLimit? Limit => _limit;
 
@@ -59,7 +62,7 @@ internal sealed class RateLimitScope : IDisposable
     public async Task<bool> TryPauseAsync(RateLimit limit, CancellationToken cancellationToken)
     {
         Record(limit);
-        if (!CanWaitFor(limit))
+        if (!CanWaitFor(limit) || Draining.IsCancellationRequested)
         {
             return false;
         }

@@ -125,6 +125,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             Lessons = Command.Lessons,
             Caller = Caller,
         };
+        IDisposable? waiting = null;
         try
         {
             var unready = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller: null, limit).ConfigureAwait(false);
@@ -139,7 +140,11 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
                 return await Reservation.ReleaseAsync(denied).ConfigureAwait(false);
             }
 
-            var limited = new RateLimitedRun(Name, call, RemainingWait, Services.Peer.Time) { IsTaskStep = Command.IsTaskStep };
+            var limited = new RateLimitedRun(Name, call, RemainingWait, Services.Peer.Time, Services.Slots.Draining.Token)
+            {
+                IsTaskStep = Command.IsTaskStep,
+                OnWaiting = () => waiting = Services.Slots.LimitedCalls.TryBegin(),
+            };
             if (reader is not null)
             {
                 var tokens = limited.StreamAsync(runner.StreamAsync(tool.Definition, configuration, parameters, call, limit), limit);
@@ -166,6 +171,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             }
 
             return await Reservation.ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
+        }
+        finally
+        {
+            waiting?.Dispose();
         }
     }
 

@@ -78,7 +78,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
             return await DeferOrReleaseAsync(purchase, error!).ConfigureAwait(false);
         }
 
-        if (isEmpty && error?.Code == ErrorCodes.BackendLimited)
+        if (isEmpty && error is not null && IsEndOfWait(error))
         {
             return await DeferUnrunAsync(ToolRunResult.Failure(error.Code, error.Message)).ConfigureAwait(false);
         }
@@ -205,11 +205,13 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
     private Refusal OverBudget() =>
         new(ErrorCodes.BudgetExceeded, $"The next token exceeds the stream's limit of {Terms.MaxCost}. To receive more, raise maxCost.");
 
+    private static bool IsEndOfWait(Refusal error) => error.Code == ErrorCodes.BackendLimited || error == RateLimitedRun.Drained;
+
     private Refusal ParseError(ToolStreamEnded ended)
     {
         var text = Truncation.ToLength(ended.Error, MaxErrorLength);
         var error = ErrorText.Parse(text);
-        var isUnrun = error.Code == ErrorCodes.BackendLimited && reader.Count == 0 && ended.CostMicro == 0;
+        var isUnrun = IsEndOfWait(error) && reader.Count == 0 && ended.CostMicro == 0;
         return isUnrun || error.Code is ErrorCodes.ToolFailed or ErrorCodes.StrangerQuotaExceeded ? error : new(ErrorCodes.ToolFailed, text);
     }
 }

@@ -32,6 +32,11 @@ internal abstract class ToolCall : IDisposable
     // Allows time for the journal writes after a timeout. The tool itself is canceled at the deadline.
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMilliseconds(500);
 
+    private static readonly Refusal Interrupted = new(
+        ErrorCodes.AlreadyServed,
+        "This call was interrupted, so it is unknown whether the tool ran. Nothing was paid. Make a new call to run it."
+    );
+
     private readonly TimedCancellation _timer;
     private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _fingerprint;
@@ -278,6 +283,12 @@ internal abstract class ToolCall : IDisposable
             return await Reservation.ReleaseAsync(ended with { IsUnsent = true }).ConfigureAwait(false);
         }
 
+        // Only a step outlasts the stop of its own peer.
+        if (error == RateLimitedRun.Drained && this is LocalToolCall && !Command.IsTaskStep)
+        {
+            return await Reservation.ReleaseAsync(CallQueue.Stopping with { IsUnsent = true }).ConfigureAwait(false);
+        }
+
         var deferred = Defer(error.Code == ErrorCodes.RateLimited ? error : new(ErrorCodes.PeerUnreachable, $"{error.Message} Nothing was run or paid."));
         await Reservation.WithdrawAsync().ConfigureAwait(false);
         return deferred;
@@ -292,7 +303,7 @@ internal abstract class ToolCall : IDisposable
 
     /// <summary>Retrieves the result of an earlier call that neither the session nor this process has stored.</summary>
     protected virtual Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier) =>
-        Task.FromResult<Reply<InvocationResult>>(ExplainExpired(earlier.Cost));
+        Task.FromResult<Reply<InvocationResult>>(earlier is { Result: null, Cost.IsZero: true } ? Interrupted : ExplainExpired(earlier.Cost));
 
     /// <summary>Fetches the files of a stored outcome that this peer has since deleted. Returns a refusal if they did not arrive.</summary>
     protected virtual Task<Refusal?> RestoreFilesAsync(ToolOutcome outcome) => Task.FromResult<Refusal?>(null);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
@@ -35,6 +36,12 @@ internal sealed class ToolSlots
         cluster?.ListOwnCalls = ListHttpCalls;
         cluster?.CallsChanged += () => _servers.Values.ToList().ForEach(pool => pool.Queue.StartWaiting());
     }
+
+    /// <summary>Canceled when the peer begins to stop, which ends the local and sold calls that only wait for a busy server.</summary>
+    public CancellationTokenSource Draining { get; } = new();
+
+    /// <summary>The local calls that have met a busy server. A stop waits until they have recorded that they did not run.</summary>
+    public InFlightCalls LimitedCalls { get; } = new();
 
     /// <summary>Returns whether programs serve a tool over their connections to this peer.</summary>
     public static bool IsProgram(ToolProvider provider) => provider.Type is ToolProvider.AgentType or ToolProvider.ConnectionType;

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -71,6 +72,7 @@ public static class TurnOutcomes
         {
             { IsLost: true } => TurnOutcome.Unused,
             { Cost.IsZero: true, Error: { } error } when ErrorText.HasCode(error, ErrorCodes.BackendLimited) => TurnOutcome.Limited,
+            { Cost.IsZero: true, Error: { } error } when ErrorText.Parse(error) == RateLimitedRun.Drained => TurnOutcome.Absent,
             _ => OfRun(result.Ok, result.IsRejected),
         };
 

@@ -13,12 +13,19 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="call">The caller, which is informed of the wait.</param>
 /// <param name="maxWait">The time for which the caller waits.</param>
 /// <param name="time">The time provider.</param>
-internal sealed class RateLimitedRun(string tool, PricedCall call, TimeSpan maxWait, TimeProvider time)
+/// <param name="draining">Ends the wait when the peer begins to stop.</param>
+internal sealed class RateLimitedRun(string tool, PricedCall call, TimeSpan maxWait, TimeProvider time, CancellationToken draining)
 {
+    /// <summary>The error of a call that was still waiting when its provider began to stop. Its caller treats the provider as absent.</summary>
+    public static readonly Refusal Drained = new(ErrorCodes.PeerUnreachable, "The provider stopped while the call waited for its busy server.");
+
     private bool _hasReported;
 
     /// <summary>Whether the call runs a task's step, which returns to its peer's queue if it only misses its turn.</summary>
     public bool IsTaskStep { get; init; }
+
+    /// <summary>Invoked once, when the call begins to wait.</summary>
+    public Action? OnWaiting { get; init; }
 
     /// <exception cref="OperationCanceledException">The token was canceled, and the tool may have run.</exception>
     public async Task<ToolRunResult> RunAsync(Func<Task<ToolRunResult>> run, CancellationToken stop)
@@ -46,12 +53,19 @@ internal sealed class RateLimitedRun(string tool, PricedCall call, TimeSpan maxW
         }
     }
 
-    private RateLimitScope BeginScope(CancellationToken stop) => new(maxWait, time, stop) { Partition = $"{tool} {call.Key.Caller}", OnLimited = Report };
+    private RateLimitScope BeginScope(CancellationToken stop) =>
+        new(maxWait, time, stop)
+        {
+            Partition = $"{tool} {call.Key.Caller}",
+            OnLimited = Report,
+            Draining = draining,
+        };
 
     private void Report(RateLimit limit)
     {
         if (limit.IsBusy && !Interlocked.Exchange(ref _hasReported, true))
         {
+            OnWaiting?.Invoke();
             call.OnProgress?.Invoke(new(0, null, "waiting for a busy server"));
         }
     }
@@ -59,10 +73,10 @@ internal sealed class RateLimitedRun(string tool, PricedCall call, TimeSpan maxW
     private ToolRunResult ToResult(RateLimitScope scope)
     {
         var (limit, now) = (scope.Limit!, time.GetUtcNow());
-        var refusal = limit.ToRefusal(now);
+        var refusal = limit.IsBusy && draining.IsCancellationRequested ? Drained : limit.ToRefusal(now);
 
         // A step that waits longer than one call has used a timeout of its own.
-        var code = IsTaskStep && limit.IsBacklog && maxWait <= ToolLimits.MaxRunDuration ? ErrorCodes.RateLimited : refusal.Code;
+        var code = refusal != Drained && IsTaskStep && limit.IsBacklog && maxWait <= ToolLimits.MaxRunDuration ? ErrorCodes.RateLimited : refusal.Code;
         return ToolRunResult.Failure(code, refusal.Message) with { IsUnsent = true, RetryAfter = limit.GetRetryAfter(now) };
     }
 }

@@ -478,7 +478,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         var maxWait = order.WaitsUntil - Time.GetUtcNow() ?? payment.GetTimeLeft(2 * QueueLimits.HttpWaitTimeout) / 2;
         var maxDuration = seller.GetMaxDuration(order);
-        return new(order.Name, call, maxWait < maxDuration ? maxWait : maxDuration, Time) { IsTaskStep = order.Renews };
+        return new(order.Name, call, maxWait < maxDuration ? maxWait : maxDuration, Time, seller.Slots.Draining.Token) { IsTaskStep = order.Renews };
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)

@@ -116,9 +116,14 @@ internal sealed class Seller(
         return (isTask ? _tasks : _calls).TryBegin();
     }
 
-    /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
+    /// <summary>Stops accepting calls, ends those that only wait for a busy server, and waits briefly for the others to finish.</summary>
     public Task StopAsync(TimeSpan? timeout = null) =>
-        Task.WhenAll(StopCallsAsync(timeout ?? DrainTimeout), _tasks.StopAsync(timeout ?? DrainTimeout, Peer.Time));
+        Task.WhenAll(
+            StopCallsAsync(timeout ?? DrainTimeout),
+            _tasks.StopAsync(timeout ?? DrainTimeout, Peer.Time),
+            Slots.LimitedCalls.StopAsync(timeout ?? DrainTimeout, Peer.Time),
+            Slots.Draining.CancelAsync()
+        );
 
     /// <summary>Stops and waits for the sales that a restart would lose, which are all but other peers' tasks.</summary>
     public Task StopCallsAsync(TimeSpan timeout) => _calls.StopAsync(timeout, Peer.Time);

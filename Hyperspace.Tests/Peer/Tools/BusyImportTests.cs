@@ -9,6 +9,7 @@ using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 using ModelContextProtocol.Authentication;
 
 namespace Hyperspace.Tests.Tools;
@@ -24,6 +25,7 @@ public sealed class BusyImportTests : RealTimeTest
     private WebApplication _site = null!;
     private TestPeer _seller = null!;
     private Action _onTaskStarted = () => { };
+    private bool _neverFinishes;
 
     private string Url => _site.Urls.First();
 
@@ -34,7 +36,7 @@ public sealed class BusyImportTests : RealTimeTest
         _site = await LoopbackSite.StartAsync(app =>
         {
             _limit.Protect(app);
-            app.MapPost("/rpc", Answer);
+            app.MapPost("/rpc", AnswerAsync);
             app.MapGet("/.well-known/agent-card.json", GetCard);
             app.MapGet("/page", () => "A page.");
         });
@@ -198,6 +200,75 @@ public sealed class BusyImportTests : RealTimeTest
         Assert.Equal(("A page.", null, 1), (page?.Page.Text, refusal, _limit.Refused));
     }
 
+    [Theory]
+    [InlineData("mcp", "notifications/cancelled")]
+    [InlineData("a2a", "CancelTask")]
+    public async Task Cancellation_waits_in_the_background(string protocol, string method)
+    {
+        var tool = await ImportAsync(protocol);
+        var session = (await _seller.CallAsync(new StateBegin(1))).Id;
+        _neverFinishes = true;
+        var call = _seller.CallAsync(new ToolInvoke(tool, session, new { message = "Work." }, IdempotencyKey: "key"));
+        await Network.UntilAsync(() => _methods.Any(sent => sent is "tools/call" or "GetTask"));
+        _limit.CloseFor(4);
+
+        await _seller.CallAsync(new ToolCancel(session, "key"));
+
+        Assert.False((await call).Ok);
+        Assert.DoesNotContain(method, _methods);
+        await Network.UntilAsync(() => _methods.Contains(method));
+    }
+
+    [Theory]
+    [InlineData("mcp", false)]
+    [InlineData("mcp", true)]
+    [InlineData("a2a", false)]
+    public async Task Waiting_step_continues_after_a_graceful_stop(string protocol, bool waitsForHandshake)
+    {
+        var tool = await ImportAsync(protocol);
+        _limit.CloseFor(120);
+        if (waitsForHandshake)
+        {
+            await _seller.RestartAsync();
+        }
+
+        var step = new TaskStep("work", Tool: tool, Input: new { message = "Work." }, Tries: 1);
+        var taskId = (await _seller.CallAsync(new RecursiveRun("Work.", Plan: new([step]), Budget: 1, Wait: false))).TaskId;
+        await Network.PollAsync(() => _seller.CallAsync("recursive.get", new { taskId }), task => $"{task}".Contains("busy server", StringComparison.Ordinal));
+
+        await _seller.CallAsync(new NodeStop());
+        await Network.UntilAsync(() => _seller.Get<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
+        _limit.ClosedUntil = default;
+        await _seller.RestartAsync();
+
+        Assert.Equal((null, 1), ((await _seller.CallAsync(new RecursiveGet(taskId, Wait: true))).Error, Runs));
+    }
+
+    [ThoroughFact]
+    public async Task Changed_tool_list_is_fetched_when_the_limit_ends()
+    {
+        using var http = new HttpClient(McpServerHandshake.CreateHttpHandler(new(Url)));
+        var cache = new McpToolCache(FetchAsync, TimeProvider.System);
+        using var closing = new CancellationTokenSource();
+        await cache.RelistAsync(closing.Token);
+        var watching = cache.WatchAsync(_ => { }, closing.Token);
+        _limit.CloseFor(7);
+
+        cache.Invalidate();
+
+        await Network.UntilAsync(() => _methods.Count == 2);
+        Assert.Equal(1, _limit.Refused);
+        await closing.CancelAsync();
+        await watching;
+
+        async Task<McpToolList> FetchAsync(CancellationToken cancellationToken)
+        {
+            await http.GetStringAsync(new Uri($"{Url}/page"), cancellationToken);
+            _methods.Enqueue("tools/list");
+            return new(new Dictionary<string, McpTool>());
+        }
+    }
+
     private void Close(int seconds, bool isEmpty) =>
         (_limit.PerWindow, _limit.RetryAfter, _limit.Body) = (0, $"{seconds}", isEmpty ? ServerLimit.EmptyAccount : _limit.Body);
 
@@ -249,13 +320,18 @@ public sealed class BusyImportTests : RealTimeTest
             },
         };
 
-    private IResult Answer(JsonObject request)
+    private async Task<IResult> AnswerAsync(JsonObject request, CancellationToken aborted)
     {
         var method = (string)request["method"]!;
         _methods.Enqueue(method);
         if (method == "SendMessage")
         {
             _onTaskStarted();
+        }
+
+        if (_neverFinishes && method is "tools/call" or "GetTask")
+        {
+            await Task.Delay(Timeout.Infinite, aborted);
         }
 
         var task = $"\"id\":\"{request["params"]?["id"] ?? $"{Guid.NewGuid()}"}\",\"contextId\":\"c\"";

@@ -5,6 +5,7 @@ using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
@@ -263,6 +264,126 @@ public sealed class BusyServerTests : VirtualTimeTest
         Assert.Contains("BACKEND_LIMITED", await RunStepAsync(stepTimeoutMs: null, passSeconds: 600), StringComparison.Ordinal);
 
         Assert.InRange(_limit.Refused, 50, 70);
+    }
+
+    [Fact]
+    public async Task Lines_of_one_server_take_turns()
+    {
+        await StartAsync(Seller.Self);
+        var other = await _seller.OfferAsync(_url, "other", 0);
+        _limit.PerWindow = 3;
+        var large = Task.WhenAll(Enumerable.Range(0, 120).Select(number => InvokeAsync(number)));
+        await Network.PassAsync(TimeSpan.FromMilliseconds(200));
+
+        await Task.WhenAll(Enumerable.Range(0, 9).Select(number => _caller.CallAsync(new ToolInvoke(other, _session, new { number }))));
+
+        Assert.InRange(Seconds, 3, 20);
+        Assert.All(await large, result => Assert.True(result.Ok, result.Error));
+    }
+
+    [Theory]
+    [InlineData(Seller.Self, 3, false)]
+    [InlineData(Seller.Self, 3, true)]
+    [InlineData(Seller.Stranger, 3, false)]
+    [InlineData(Seller.Self, 700, false)]
+    [InlineData(Seller.Stranger, 700, false)]
+    public async Task Waiting_step_does_not_delay_a_stop_and_continues_after_the_restart(Seller seller, int waitedSeconds, bool isNested)
+    {
+        await StartAsync(seller, refunds: false);
+        _limit.CloseFor(waitedSeconds + 120);
+        var step = new TaskStep("work", Tool: _tool, Input: new { }, Tries: 1, TimeoutMs: HourSeconds * 1000);
+        step = isNested ? new TaskStep("outer", Plan: new { steps = new[] { step } }, Tries: 1) : step;
+        var taskId = (await _caller.CallAsync(new RecursiveRun("Work.", Plan: new([step]), SessionId: _session, Wait: false))).TaskId;
+        await Network.PassAsync(TimeSpan.FromSeconds(waitedSeconds));
+
+        await StopSellerAsync();
+        Assert.InRange(_limit.Refused, 1, 3);
+        await RestartSellerAsync();
+
+        var task = await _caller.CallAsync(new RecursiveGet(taskId, Wait: true));
+        Assert.Equal((null, 1), (task.Error, _runs));
+        await AssertPaidAsync(seller == Seller.Self ? 0 : Price);
+    }
+
+    [Fact]
+    public async Task Waiting_local_call_fails_at_a_stop_and_frees_its_key()
+    {
+        await StartAsync(Seller.Self);
+        _limit.CloseFor(120);
+        var call = InvokeAsync(key: "key").ErrorCodeAsync();
+        await Network.UntilAsync(() => _limit.Refused == 1);
+
+        await StopSellerAsync();
+        Assert.Equal(("PEER_UNREACHABLE", 1), (await call, _limit.Refused));
+        await RestartSellerAsync();
+
+        Assert.True((await InvokeAsync(key: "key")).Ok);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Waiting_bought_call_continues_after_its_seller_restarts(bool streams)
+    {
+        await StartAsync(Seller.Stranger, refunds: false);
+        var tool = await _seller.OfferAsync(_url, "tell", Price, perTokens: 1);
+        await _caller.DiscoverAsync(tool);
+        _limit.CloseFor(120);
+        var call = CallAsync();
+        await Network.UntilAsync(() => _limit.Refused == 1);
+
+        await StopSellerAsync();
+        await RestartSellerAsync();
+
+        Assert.Equal((null, 1), (await call, _runs));
+        await AssertPaidAsync(Price);
+
+        async Task<string?> CallAsync() =>
+            streams ? (await _caller.CallAsync(new ToolStream(tool, _session, MaxCost: 0.1m))).Error : (await InvokeAsync()).Error;
+    }
+
+    [Fact]
+    public async Task Call_that_runs_after_its_wait_finishes_during_a_stop()
+    {
+        await StartAsync(Seller.Stranger);
+        _limit.CloseFor(2);
+        _workTime = TimeSpan.FromSeconds(3);
+        var call = InvokeAsync();
+        await Network.UntilAsync(() => _runs == 1);
+
+        await StopSellerAsync();
+
+        Assert.True((await call).Ok);
+    }
+
+    [Fact]
+    public async Task Call_that_a_crash_interrupted_is_not_reported_as_served()
+    {
+        await StartAsync(Seller.Self);
+        _limit.CloseFor(120);
+        var call = Record.ExceptionAsync(() => InvokeAsync(key: "key"));
+        await Network.UntilAsync(() => _limit.Refused == 1);
+
+        await _seller.KillAsync();
+        await _seller.StartAsync();
+
+        Assert.NotNull(await call);
+        var error = await Assert.ThrowsAsync<CommandException>(() => InvokeAsync(key: "key"));
+        Assert.Contains("it is unknown whether the tool ran", error.Message, StringComparison.Ordinal);
+    }
+
+    private async Task StopSellerAsync()
+    {
+        var stopping = _seller.Get<IHostApplicationLifetime>().ApplicationStopping;
+        await _seller.CallAsync(new NodeStop());
+        await Network.UntilAsync(() => stopping.IsCancellationRequested, TimeSpan.FromSeconds(5));
+    }
+
+    private async Task RestartSellerAsync()
+    {
+        await _seller.StopAsync();
+        _limit.ClosedUntil = default;
+        await _seller.StartAsync();
     }
 
     private async Task StartAsync(Seller seller, bool refunds = true)
