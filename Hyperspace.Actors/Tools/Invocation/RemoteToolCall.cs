@@ -591,10 +591,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         return answer;
     }
 
-    /// <summary>Sends the request once. Returns the first challenge, outcome or refusal, or null if none arrived.</summary>
-    private async Task<ToolInvocationFrame?> SendAsync(Purchase purchase)
-    {
-        var request = new ToolInvocation
+    private ToolInvocation CreateRequest(Purchase purchase) =>
+        new()
         {
             RequestId = Reservation.Id,
             Tool = Name,
@@ -615,6 +613,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             MaxFileBytes = Math.Min(Services.Files.Store.MaxBytes, Command.NeedsInlineFiles ? Runtime.Files.FileLimits.MaxInlineBytes : long.MaxValue),
             WantsProgress = OnProgress is not null,
         };
+
+    /// <summary>Sends the request once. Returns the first challenge, outcome or refusal, or null if none arrived.</summary>
+    private async Task<ToolInvocationFrame?> SendAsync(Purchase purchase)
+    {
+        var request = CreateRequest(purchase);
 
         // The room that a repetition states omits other results in flight, so the seller would send a result that cannot arrive, and deny its refund.
         if (IsCanceling && purchase.IsCapped)
