@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -44,17 +42,19 @@ public sealed class ModelListingTests : RealTimeTest
     [Fact]
     public async Task Listing_waits_as_long_as_a_busy_server_asks()
     {
-        var requests = new ConcurrentQueue<long>();
+        DateTimeOffset? opensAt = null;
+        var refusals = 0;
 
         var reply = await SellAsync(request =>
         {
-            requests.Enqueue(Stopwatch.GetTimestamp());
+            opensAt ??= TimeProvider.System.GetUtcNow().AddSeconds(1.9);
+            var isBusy = refusals == 0 || TimeProvider.System.GetUtcNow() < opensAt;
+            refusals += isBusy ? 1 : 0;
             request.HttpContext.Response.Headers.RetryAfter = "2";
-            return requests.Count == 1 ? Results.StatusCode(429) : Page(40);
+            return isBusy ? Results.StatusCode(429) : Page(40);
         });
 
-        Assert.Equal(5, Assert.IsType<SoldModels>(reply).Models.Count);
-        Assert.True(Stopwatch.GetElapsedTime(requests.First(), requests.ElementAt(1)).TotalSeconds > 1.9);
+        Assert.Equal((5, 1), (Assert.IsType<SoldModels>(reply).Models.Count, refusals));
     }
 
     [Theory]
