@@ -209,6 +209,7 @@ public static class LearningExtensions
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
         {
             Reflects = s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens > 0,
+            HasModel = s.GetRequiredService<PeerOptions>().Learning.ReflectionModel is not null,
         });
         services.AddSingleton(s => new ContextBuilder(
             s.GetRequiredService<LessonSelector>(),

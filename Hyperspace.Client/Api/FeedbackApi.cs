@@ -134,6 +134,11 @@ public sealed record PlaybookFreeze(string TaskType, DateTimeOffset? At = null) 
 [Method("playbook.resume", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
 
+/// <summary>Ends the wait after failed reflections, and withdraws the prompts that lent models have not answered. Requires a person.</summary>
+/// <param name="TaskType">The task type.</param>
+[Method("playbook.retry", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record PlaybookRetry(string TaskType) : IRequest<PlaybookStatus>;
+
 /// <summary>Confirms that feedback is stored.</summary>
 /// <param name="Status">"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage.</param>
 /// <param name="Hint">The reason that the feedback waits, that a correction cannot teach yet, or that an accepted run is no example. Otherwise null.</param>
@@ -175,6 +180,7 @@ public sealed record CopiedPlaybook(int Lessons);
 /// <param name="Days">The counts of each UTC day that has any, oldest first.</param>
 /// <param name="Changes">The changes of the active lessons that this peer saw, oldest first.</param>
 /// <param name="Progress">This peer's progress with the feedback.</param>
+/// <param name="PromptTokens">The estimated number of tokens that the active lessons add to each prompt.</param>
 public sealed record PlaybookStatus(
     string TaskType,
     string Summary,
@@ -190,7 +196,8 @@ public sealed record PlaybookStatus(
     DateTimeOffset? FrozenAt,
     IReadOnlyList<DailyComparison> Days,
     IReadOnlyList<PlaybookChange> Changes,
-    PlaybookProgress Progress
+    PlaybookProgress Progress,
+    int PromptTokens = 0
 );
 
 /// <summary>One peer's progress with the feedback on a playbook.</summary>

@@ -9,9 +9,22 @@ namespace Hyperspace.Client.Api;
 /// <param name="TaskType">The task type of the runs.</param>
 /// <param name="Model">The model name with which the adapter recorded its runs. The prompt contains no other model's runs.</param>
 /// <param name="Background">Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch.</param>
+/// <param name="Job">
+/// The ID of a job that pays for the model, such as a table's session. The model then reads the corrections of the task type's tasks immediately, whatever
+/// 'reflection-model' is, and outside the day's tokens. The request replaces the job's unanswered one. Requires a person with the owner's token.
+/// </param>
+/// <param name="Retry">Whether to end the job's wait after failed reflections. Set it only in a job's first request, or a failing model is asked forever.</param>
 [Method("learning.beginReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
-public sealed record LearningBeginReflection(string TaskType = "general", [MaxLength(256)] string Model = "", bool Background = false)
-    : IRequest<ReflectionRequest>;
+public sealed record LearningBeginReflection(
+    string TaskType = "general",
+    [MaxLength(256)] string Model = "",
+    bool Background = false,
+    [MaxLength(256)] string? Job = null,
+    bool Retry = false
+) : IRequest<ReflectionRequest>
+{
+    Allow? IRequest.Restriction => Job is null ? null : Allow.Owner;
+}
 
 /// <summary>Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended.</summary>
 /// <param name="Id">The ID that learning.beginReflection returned.</param>
@@ -39,7 +52,8 @@ public sealed record LearningEndReflection(
 /// <param name="Prompt">The text to send to the model, or null if there is nothing to do.</param>
 /// <param name="MaxTokens">The maximum number of output tokens to request.</param>
 /// <param name="Notice">A message to log for the developer. The peer's first reflection announces the daily limit here.</param>
-public sealed record ReflectionRequest(string? Id, string? Prompt, int MaxTokens, string? Notice);
+/// <param name="Busy">Whether a job gets no prompt because another model is reading the corrections. Ask again in a second.</param>
+public sealed record ReflectionRequest(string? Id, string? Prompt, int MaxTokens, string? Notice, bool Busy = false);
 
 /// <summary>The curator's decisions about a model's answer.</summary>
 /// <param name="Lessons">The lessons that were saved.</param>

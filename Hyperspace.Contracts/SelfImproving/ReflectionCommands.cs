@@ -56,7 +56,16 @@ public static class ReflectionCommands
     {
         /// <summary>Whether the adapter asks again soon, so that a batch can grow first.</summary>
         public bool IsBackground { get; init; }
+
+        /// <summary>The ID of a person's job that pays for the model and waits for its lessons, or null for an adapter.</summary>
+        public string? Job { get; init; }
+
+        /// <summary>Whether the job's wait after failed reflections ends.</summary>
+        public bool IsRetry { get; init; }
     }
+
+    /// <summary>Ends the wait after failed reflections on feedback, and withdraws the lent prompts. Replies with <c>Done</c>.</summary>
+    public sealed record Retry(string TaskType) : ScopedCommand, IReflectionMessage;
 
     /// <summary>Submits the model's answer, or null if it failed, and the tokens used, if known. Replies with <see cref="ReflectionEnded"/>.</summary>
     public sealed record End(string Id, string? Answer, int? Tokens) : ScopedCommand, IReflectionMessage
@@ -88,7 +97,11 @@ public static class ReflectionCommands
 }
 
 /// <summary>A prompt, its limit of output tokens and an optional notice for the developer. The ID and the prompt are null if there is nothing to do.</summary>
-public sealed record ReflectionBegun(string? Id, string? Prompt, int MaxTokens, string? Notice);
+public sealed record ReflectionBegun(string? Id, string? Prompt, int MaxTokens, string? Notice)
+{
+    /// <summary>Whether a job gets no prompt because another model is reading the feedback.</summary>
+    public bool IsBusy { get; init; }
+}
 
 /// <summary>The lessons that were saved from a model's answer, and the reason for each rejection.</summary>
 public sealed record ReflectionEnded(IReadOnlyList<LessonInfo> Lessons, IReadOnlyList<string> Rejected)

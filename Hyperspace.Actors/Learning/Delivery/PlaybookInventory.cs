@@ -23,7 +23,11 @@ public sealed record PlaybookReport(
     double Share,
     IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions,
     LearningProgress Progress
-);
+)
+{
+    /// <summary>The estimated number of tokens that the delivered lessons add to a prompt.</summary>
+    public int PromptTokens { get; init; }
+}
 
 /// <summary>Reports on playbooks for people, from the snapshots that agents read. This type is thread-safe.</summary>
 public sealed class PlaybookInventory
@@ -45,6 +49,9 @@ public sealed class PlaybookInventory
 
     /// <summary>Whether this peer has any tokens for reflection.</summary>
     internal bool Reflects { get; init; }
+
+    /// <inheritdoc cref="LearningProgress.HasModel"/>
+    internal bool HasModel { get; init; }
 
     /// <summary>Returns one playbook, or all of a scope that have feedback or a decision. The counts include all earlier feedback.</summary>
     public async Task<PlaybookReport[]> ListAsync(ProjectScope scope, string? taskType)
@@ -94,7 +101,7 @@ public sealed class PlaybookInventory
             "" when state.Lessons.Any(lesson => lesson.Stage.Kind == StageKind.Held) => "Run 'hyperspace lessons pending'.",
             var stored => stored,
         };
-        return progress with { Remedy = remedy };
+        return progress with { Remedy = remedy, HasModel = HasModel };
     }
 
     private PlaybookState GetState(string taskType, ProjectScope scope)
@@ -112,6 +119,6 @@ public sealed class PlaybookInventory
         var versions =
             from at in histories.SelectMany(history => history, (_, version) => version.At).Distinct().Order()
             select (at, histories.SelectMany(history => history.FindLast(version => version.At <= at).Lessons ?? []).Distinct().ToArray());
-        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions], GetProgress(state));
+        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions], GetProgress(state)) { PromptTokens = TokenCounter.Count(built.Format()) };
     }
 }

@@ -14,6 +14,9 @@ internal sealed record FeedbackPlanner(double SpentShare, int Fruitless, bool Is
     private const int MinAcceptances = 5;
     private const int MaxDoublings = 4;
 
+    /// <summary>Whether a person's job waits for the lessons, and pays for them.</summary>
+    public bool IsForJob { get; init; }
+
     /// <summary>Whether the playbook can afford a request that only checks its lessons.</summary>
     public bool HasSpareTokens => SpentShare < BusyShare / 2;
 
@@ -22,7 +25,7 @@ internal sealed record FeedbackPlanner(double SpentShare, int Fruitless, bool Is
     {
         var queued = unread.OrderBy(run => (run.Reading, run.RatedMs)).ToList();
         var faulted = queued.FindAll(run => run.Reading != Reading.Acceptance);
-        var isBusy = SpentShare >= BusyShare;
+        var isBusy = !IsForJob && SpentShare >= BusyShare;
         if (faulted is [{ Reading: Reading.Correction }, ..])
         {
             var minCorrections = isBusy ? FeedbackLimits.BusyBatchRuns : 1;

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
@@ -66,6 +67,18 @@ internal sealed class FeedbackProposer(
         return change;
     }
 
+    /// <summary>Ends the waits after faults in a scope's playbooks.</summary>
+    public async Task RetryAsync(ProjectScope scope)
+    {
+        _idle.Clear();
+        foreach (var key in store.ListPlaybooks(taskType).Where(key => scope.Includes(key.Audience)))
+        {
+            var progress = store.GetReflection(key);
+            GetRetries(progress).Reset();
+            await store.SetReflectionAsync(key, progress).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Returns a playbook's progress once after each new problem, and otherwise null.</summary>
     public string? TakeNotice(PlaybookKey key) => _unannounced.Remove(key) ? $"{taskType}: {store.GetProgress(key).Describe().Replace('\n', ' ')}" : null;
 
@@ -89,7 +102,7 @@ internal sealed class FeedbackProposer(
                 return request with
                 {
                     MaxTokens = progress.MaxAnswerTokens > 0 ? progress.MaxAnswerTokens : request.MaxTokens,
-                    ReservedShare = Courtesy * progress.Tokens / dailyTokens,
+                    ReservedShare = model.Job is null ? Courtesy * progress.Tokens / dailyTokens : 0,
                 };
             }
         }
@@ -177,13 +190,13 @@ internal sealed class FeedbackProposer(
             return null;
         }
 
-        if (_auditing.TryGetValue(key, out var reflection) && reflection.Runs.All(model.MayRead))
+        if (_auditing.TryGetValue(key, out var reflection) && reflection.Runs.All(run => MayRead(model, run)))
         {
             var (prompt, count) = FeedbackPrompts.AuditLessons(reflection.Result.Unaudited, reflection.Result.Batch.Origins, retries.MaxPromptTokens);
             return reflection with { Prompt = prompt, AuditedCount = count };
         }
 
-        var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow());
+        var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow()) { IsForJob = model.Job is not null };
         var unread = rated.FindAll(run => !retries.IsSetAside(run));
         var batches = unread
             .GroupBy(GetKind)
@@ -245,7 +258,7 @@ internal sealed class FeedbackProposer(
         // Where only mistakes are rated, a good lesson would collect only the runs against it.
         if (kind.IsReviewed && rated.Count(run => !run.IsFaulted) < MinAcceptedShare * (rated.Count + due.Count))
         {
-            var preceding = store.ListPreceding(due.MaxBy(run => run.Number)!, FeedbackLimits.MaxRuns).Where(model.MayRead);
+            var preceding = store.ListPreceding(due.MaxBy(run => run.Number)!, FeedbackLimits.MaxRuns).Where(run => MayRead(model, run));
             var unrated = preceding.Where(run => run is { Feedback: [], IsHeldOut: false } && Kind.Of(run, model) with { IsReviewed = true } == kind);
             others.AddRange(Load(unrated).Where(run => run.Content.Lessons.Count > 0));
         }
@@ -254,7 +267,17 @@ internal sealed class FeedbackProposer(
     }
 
     private IEnumerable<LoggedRun> ListRated(PlaybookKey key, ReflectingModel model, Reading reading) =>
-        store.ListRated(key, model.Name, reading, FeedbackLimits.MaxRuns).Where(model.MayRead);
+        store.ListRated(key, model.Job is null ? model.Name : null, reading, FeedbackLimits.MaxRuns).Where(run => MayRead(model, run));
+
+    // A person chose a job's model for their own tasks, and not for a tenant's runs or for another agent's conversations.
+    private bool MayRead(ReflectingModel model, LoggedRun run) =>
+        run switch
+        {
+            _ when model.Job is null => model.MayRead(run),
+            { TokenId: not null } => false,
+            { IsConversation: true } => run.Model == model.Name,
+            _ => store.FindContent(run.Number) is { TaskId.Length: > 0 },
+        };
 
     private List<RatedRun> Load(IEnumerable<LoggedRun> runs) =>
         [.. runs.Select(run => store.FindContent(run.Number) is { } content ? new RatedRun(run, content) : null).OfType<RatedRun>()];

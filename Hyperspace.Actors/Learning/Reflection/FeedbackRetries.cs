@@ -43,6 +43,18 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
             select run
         ).FirstOrDefault();
 
+    /// <summary>Forgets all faults, so that every unread run is due in a prompt of the full size.</summary>
+    public void Reset()
+    {
+        progress.Remedy = "";
+        progress.Faults = 0;
+        progress.RetryMs = 0;
+        progress.MaxRuns = 0;
+        progress.MaxPromptTokens = 0;
+        progress.MaxAnswerTokens = 0;
+        progress.Refused.Clear();
+    }
+
     /// <summary>Records a usable answer, after which the runs are read or await their audit.</summary>
     public void Succeed(IReadOnlyList<LoggedRun> runs, bool isRead)
     {
@@ -95,15 +107,15 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
             progress.RetryMs = isAsked ? nowMs + asked : GetRetryMs(progress.Faults, FeedbackLimits.MaxDelay);
         }
 
-        progress.Remedy = DescribeRetry(fault, Math.Max(retryMs, progress.RetryMs));
+        progress.Remedy = DescribeRetry(fault, request.Runs[0], Math.Max(retryMs, progress.RetryMs));
         return fault.Recovery == Recovery.Wait;
     }
 
-    private static string DescribeRetry(ModelFault fault, long retryMs) =>
+    private static string DescribeRetry(ModelFault fault, LoggedRun run, long retryMs) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"{fault.Remedy} No correction is lost. The next attempt is at {DateTimeOffset.FromUnixTimeMilliseconds(retryMs):yyyy-MM-dd HH:mm} UTC, "
-                + $"or after a new rating or a restart."
+                + $"or after a new rating or a restart. To try now, run 'hyperspace playbook retry {run.Playbook.TaskType}'."
         );
 
     private RefusedRun? Find(LoggedRun run) => progress.Refused.FirstOrDefault(refused => refused.Number == run.Number && refused.RatedMs == run.RatedMs);
@@ -146,7 +158,7 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
                 Attempts = attempts,
                 TimeMs = nowMs,
                 RetryMs = retryMs,
-                Reason = $"{fault.Result} {DescribeRetry(fault, retryMs)}",
+                Reason = $"{fault.Result} {DescribeRetry(fault, run, retryMs)}",
             }
         );
         return retryMs;

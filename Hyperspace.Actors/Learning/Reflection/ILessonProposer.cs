@@ -49,6 +49,9 @@ internal sealed record ReflectingModel(IChatModel? Configured, string? Name = nu
     /// <summary>Whether the adapter asks again soon, so that a batch can grow first.</summary>
     public bool IsBackground { get; init; }
 
+    /// <inheritdoc cref="ReflectionCommands.Begin.Job"/>
+    public string? Job { get; init; }
+
     /// <summary>Returns whether the model may read a run. An adapter's model receives only the runs that it has already seen.</summary>
     public bool MayRead(LoggedRun run)
     {

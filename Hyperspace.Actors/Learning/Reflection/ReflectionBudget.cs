@@ -33,6 +33,9 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
     public ReflectionBudget For(string? tenant) =>
         tenant is null ? this : new(records, maxTokens) { Gate = Gate, Slot = $"{Slot}/{RunKeys.HashToNumber(tenant):x}" };
 
+    /// <summary>Returns the count of the jobs' tokens. A job has a budget of its own, so the day's limit does not bind it.</summary>
+    public ReflectionBudget ForJobs() => new(records, int.MaxValue) { Gate = Gate, Slot = $"{Slot}/jobs" };
+
     /// <summary>Returns the tokens of a day that are left, apart from a share of the limit.</summary>
     public long GetRemaining(double remainingShare, DateTimeOffset at) => maxTokens - GetUsage(at).Tokens - (long)(maxTokens * remainingShare);
 

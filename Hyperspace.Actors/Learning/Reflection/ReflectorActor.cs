@@ -60,6 +60,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private Audience? _unreadable;
     private string? _lastNotice;
+    private string? _lastJob;
 
     public ReflectorActor(
         string taskType,
@@ -97,6 +98,11 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => LendAsync(begin)));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
+        Receive<ReflectionCommands.Retry>(retry =>
+        {
+            ScheduleModel(BatchDelay);
+            Respond(() => RetryAsync(retry.Scope, open => open.HasFailed || open.LentTo is not null));
+        });
         Receive<ConfirmChanges>(confirm => Respond(() => ConfirmAsync(confirm)));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
@@ -195,8 +201,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
         var audience = _access.GetReflectionAudience(begin.Scope);
         var topic = new ReflectionTopic(_taskType, audience, LearningAccess.GetProject(begin.Scope, audience));
-        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope, IsBackground = begin.IsBackground }, begin.Scope)
-            .ConfigureAwait(false);
+        var model = new ReflectingModel(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope };
+        if (begin.Job is not null)
+        {
+            return await LendToJobAsync(model with { Job = begin.Job }, begin.IsRetry).ConfigureAwait(false);
+        }
+
+        var begun = await BeginAsync(model with { IsBackground = begin.IsBackground }, begin.Scope).ConfigureAwait(false);
         if (begun.Value is { Id: null } && _feedback.TakeNotice(new(_taskType, audience)) is { } progress)
         {
             return Nothing with { Notice = Announce(progress) };
@@ -205,20 +216,48 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         return begun.Value == Nothing && _unreadable == audience ? Nothing with { Notice = Announce(UnreadableNotice) } : begun;
     }
 
+    private async Task<Reply<ReflectionBegun>> LendToJobAsync(ReflectingModel model, bool isRetry)
+    {
+        // A job sends one request at a time, so the process that had its earlier one has ended.
+        await CancelAsync(open => open.Job == model.Job, fault: null).ConfigureAwait(false);
+        await CancelAsync(open => open.IsOverdue(_time.GetUtcNow()), ModelFault.Abandoned).ConfigureAwait(false);
+        if (_open.Exists(open => !open.HasFailed && open.Proposer == _feedback && open.Request.Audience == model.Topic!.Audience))
+        {
+            return Nothing with { IsBusy = true };
+        }
+
+        // Another model's faults say nothing about the job's model.
+        if (isRetry || _lastJob != model.Job)
+        {
+            await RetryAsync(model.Scope, open => open.HasFailed).ConfigureAwait(false);
+        }
+
+        return await BeginAsync(model, model.Scope).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<Akka.Done>> RetryAsync(ProjectScope scope, Predicate<OpenRequest> isWithdrawn)
+    {
+        await CancelAsync(open => open.Proposer == _feedback && scope.Includes(open.Request.Audience) && isWithdrawn(open), fault: null).ConfigureAwait(false);
+        await _feedback.RetryAsync(scope).ConfigureAwait(false);
+        return Akka.Done.Instance;
+    }
+
     private async Task<Reply<ReflectionBegun>> BeginAsync(ReflectingModel model, ProjectScope? lentTo)
     {
         var now = _time.GetUtcNow();
         await CancelAsync(open => open.IsOverdue(now), ModelFault.Abandoned).ConfigureAwait(false);
         var busy = _open.Select(open => open.Request.Subject).ToHashSet();
-        foreach (var proposer in (ILessonProposer[])[_failures, _feedback, _sales])
+        var budget = model.Job is null ? _budget.For(lentTo?.Tenant) : _budget.ForJobs();
+        ILessonProposer[] proposers = model.Job is null ? [_failures, _feedback, _sales] : [_feedback];
+        foreach (var proposer in proposers)
         {
             if (await proposer.PlanAsync(model, busy).ConfigureAwait(false) is { } request)
             {
                 var promptTokens = TokenCounter.Count(request.Prompt);
-                var remaining = _budget.For(lentTo?.Tenant).GetRemaining(request.ReservedShare, now) - promptTokens;
+                var remaining = budget.GetRemaining(request.ReservedShare, now) - promptTokens;
                 var name = $"{lentTo?.Tenant}/{model.Name}";
                 request = request with { MaxTokens = _limits.Choose(name, request.MaxTokens, remaining) };
-                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, promptTokens, now) { Model = name };
+                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, promptTokens, now) { Model = name, Budget = budget, Job = model.Job };
                 return await OpenAsync(open).ConfigureAwait(false);
             }
         }
@@ -228,9 +267,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private async Task<Reply<ReflectionBegun>> OpenAsync(OpenRequest open)
     {
-        var budget = _budget.For(open.LentTo?.Tenant);
-        var notice = budget.FirstNotice;
-        switch (await budget.ReserveAsync(open.ReservedTokens, open.Request.ReservedShare, open.BegunAt).ConfigureAwait(false))
+        _lastJob = open.Job;
+        var notice = open.Job is null ? open.Budget.FirstNotice : null;
+        switch (await open.Budget.ReserveAsync(open.ReservedTokens, open.Request.ReservedShare, open.BegunAt).ConfigureAwait(false))
         {
             case { Code: ErrorCodes.RateLimited } spent:
                 _open.Add(open with { HasFailed = true });
@@ -252,7 +291,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         foreach (var open in canceled.Where(open => !open.HasFailed))
         {
             _outcomes.RecordReflection(open.Request.Audience, open.PromptTokens);
-            if (await _budget.For(open.LentTo?.Tenant).AddAsync(-open.Request.MaxTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+            if (await open.Budget.AddAsync(-open.Request.MaxTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
             {
                 _log.Warning("Failed to return a reflection's tokens. {0}", refusal.Message);
             }
@@ -284,7 +323,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
         var fault = _limits.Observe(open.Model, open.Request.MaxTokens, ModelFault.Find(end, open.Request.Prompt, open.PromptTokens, open.Request.MaxTokens));
         var tokens = CountTokens(open, end, fault);
-        if (await _budget.For(open.LentTo?.Tenant).AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+        if (await open.Budget.AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
         {
             return refusal;
         }
@@ -410,6 +449,10 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         public bool HasFailed { get; init; }
 
         public required string Model { get; init; }
+
+        public required ReflectionBudget Budget { get; init; }
+
+        public string? Job { get; init; }
 
         public int ReservedTokens => PromptTokens + Request.MaxTokens;
 

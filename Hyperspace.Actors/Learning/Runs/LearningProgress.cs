@@ -9,13 +9,19 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <param name="Remedy">The action that a person should take, or an empty string.</param>
 public sealed record LearningProgress(long Rated, long Unread, long Skipped, long Tokens, string Result, string Remedy)
 {
+    private const string Delays = "Reviewers' corrections usually take a minute, and at most an hour. Other failures are read within a day.";
+
+    /// <summary>Whether the setting <c>reflection-model</c> names a model.</summary>
+    public bool HasModel { get; init; }
+
     /// <summary>The next step, as sentences.</summary>
     public string NextStep =>
         this switch
         {
             { Remedy.Length: > 0 } => Remedy,
-            { Unread: > 0 } => "Set 'reflection-model', or, if middleware recorded the unread runs, keep that agent running with their model. "
-                + "Reviewers' corrections usually take a minute, and at most an hour. Other failures are read within a day.",
+            { Unread: > 0, HasModel: true } => $"Wait for the reflection model. {Delays}",
+            { Unread: > 0 } => "Set 'reflection-model', or keep the agent that recorded the unread runs running with their model. "
+                + $"For a table, repeat 'hyperspace batch' with --model. {Delays}",
             _ => "Correct a run as a reviewer.",
         };
 

@@ -22,6 +22,7 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
             ApiMethod.Create((Dto.PlaybookShow request, CancellationToken ct) => ShowAsync(request, ct)),
             ApiMethod.Create((Dto.PlaybookFreeze request, CancellationToken _) => FreezeAsync(request)),
             ApiMethod.Create((Dto.PlaybookResume request, CancellationToken _) => ResumeAsync(request.TaskType)),
+            ApiMethod.Create((Dto.PlaybookRetry request, CancellationToken _) => RetryAsync(request.TaskType)),
         ];
 
     public static Dto.PlaybookStatus ToApi(PlaybookReport report)
@@ -54,7 +55,8 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
             frozenAt,
             [.. days],
             [.. changes],
-            ToApi(report.Progress)
+            ToApi(report.Progress),
+            report.PromptTokens
         );
 
         int Count(StageKind stage) => lessons.Count(lesson => lesson.Stage.Kind == stage);
@@ -124,7 +126,13 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
         return await ControlAsync(new LessonCommands.Resume(taskType));
     }
 
-    private async Task<Dto.PlaybookStatus> ControlAsync(ILessonCommand control)
+    private async Task<Dto.PlaybookStatus> RetryAsync(string taskType)
+    {
+        RequestScope.Caller.RequirePerson();
+        return await ControlAsync(new ReflectionCommands.Retry(taskType));
+    }
+
+    private async Task<Dto.PlaybookStatus> ControlAsync(ITaskTypeMessage control)
     {
         await actors.AskAsync<ActorKeys.Learning, Akka.Done>(control);
         return ToApi(await playbooks.GetAsync(actors.Scope, control.TaskType));

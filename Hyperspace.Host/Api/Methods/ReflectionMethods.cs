@@ -15,9 +15,20 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
     /// <summary>Implements <c>learning.beginReflection</c>.</summary>
     public static async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, AgentBackend backend, CancellationToken cancellationToken)
     {
-        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = backend.Scope, IsBackground = request.Background };
+        if (request.Job is not null)
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
+        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model)
+        {
+            Scope = backend.Scope,
+            IsBackground = request.Background,
+            Job = request.Job,
+            IsRetry = request.Retry,
+        };
         var begun = await backend.BeginReflectionAsync(begin, cancellationToken);
-        return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice);
+        return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice, begun.IsBusy);
     }
 
     private async Task<Dto.ReflectionResult> EndAsync(Dto.LearningEndReflection request, CancellationToken cancellationToken)

@@ -26,6 +26,9 @@ internal static class PlaybookCommand
                 .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
                 .Shows(Format),
             new ApiCommand<PlaybookResume>("resume", "End a playbook's freeze or suspension at every member.").Shows(Format),
+            new ApiCommand<PlaybookRetry>("retry", "Offer the unread corrections to a model again, without the wait after a failed reflection.").Shows(
+                FormatDetails
+            ),
             new ApiCommand<PlaybookCopy>("copy", "Copy the active lessons of one task type to another, such as from staging to production.").Shows(copied =>
                 $"Lessons copied: {copied.Lessons}."
             ),
@@ -115,7 +118,24 @@ internal static class PlaybookCommand
             .Changes.TakeLast(MaxListedChanges)
             .Select(change => $"\n  {FormatTime(change.At)}  {change.Added.Count} added, {change.Removed.Count} removed");
         var progress = playbook.Progress.Summary.Split('\n').Select(line => $"\n  {Print.EscapeLine(line)}");
-        return $"{Format(playbook)}{string.Concat(progress)}\n  Held out: {100 * playbook.Share:0.#} % of conversations.{string.Concat(changes)}";
+        var heldOut = $"\n  Held out: {100 * playbook.Share:0.#} % of conversations.";
+        return $"{Format(playbook)}{string.Concat(progress)}{heldOut}{FormatCostAndGain(playbook)}{string.Concat(changes)}";
+    }
+
+    private static string FormatCostAndGain(PlaybookStatus playbook)
+    {
+        if (playbook.Active == 0)
+        {
+            return "";
+        }
+
+        var type = Print.EscapeLine(playbook.TaskType);
+        var cost = $"\n  The lessons add about {playbook.PromptTokens} tokens to each prompt.";
+        var gain =
+            "\n  To measure their gain on the reviewed runs, including those that taught them:"
+            + $"\n    hyperspace runs export {type} > {type}.jsonl"
+            + $"\n    hyperspace practice {type}.jsonl --score --model URL --prompt FILE";
+        return playbook.Progress.Rated > 0 ? cost + gain : cost;
     }
 
     // Rounded up, so that passing a change's printed time to --at includes the change.
