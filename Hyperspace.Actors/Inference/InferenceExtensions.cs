@@ -44,6 +44,7 @@ internal static class InferenceExtensions
                 s.GetRequiredService<ModelHost>(),
                 s.GetRequiredService<InferenceService>()
             ))
+            .AddSingleton(s => new ChosenModels(s.GetRequiredService<ChargeServices>(), s.GetRequiredService<InferenceService>()))
             .AddSingleton(s => new ProviderIdStore(s.GetRequiredService<PeerOptions>(), s.GetRequiredService<TimeProvider>(), () =>
                 s.GetRequiredService<ActorSystem>().Log
             ));

@@ -4,6 +4,13 @@ namespace Hyperspace.Contracts.Tasks;
 public static class WorkerQueues
 {
     private const string ToolPrefix = "tool:";
+    private const string ModelPrefix = "session-model.";
+
+    /// <summary>Returns the queue of a model that serves one session. Unlike other queues of tasks, it names no task type.</summary>
+    public static string ForModel(string hash) => ModelPrefix + hash;
+
+    /// <summary>Returns whether a queue is one of <see cref="ForModel"/>.</summary>
+    public static bool IsModel(string queue) => queue.StartsWith(ModelPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the queue of the tool or worker that is registered under a name.</summary>
     public static string ForTool(string name) =>

@@ -1,5 +1,6 @@
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Batch;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
@@ -38,6 +39,7 @@ internal static class CommandRegistration
             ),
             new(
                 "Run work within a budget",
+                new("batch", BatchCommand.Create, IsCommon: true),
                 new("session", InvokeCommands.Session),
                 new("invoke", InvokeCommands.Invoke, IsCommon: true),
                 new("task", TaskCommand.Create, IsCommon: true),
@@ -58,7 +60,7 @@ internal static class CommandRegistration
                 new("playbook", PlaybookCommand.Create, IsCommon: true),
                 new("notes", NotesCommand.Create, IsCommon: true),
                 new("skills", SkillsCommand.Create, IsCommon: true),
-                new("practice", PracticeCommand.Create),
+                new("practice", PracticeCommand.Create, IsCommon: true),
                 new("rate", PeerCommands.Rate),
                 new("reputation", PeerCommands.Reputation)
             ),

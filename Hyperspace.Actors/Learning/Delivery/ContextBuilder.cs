@@ -30,6 +30,9 @@ public sealed record AgentLessons(IReadOnlyList<SelectedLesson> Lessons, LessonE
     /// <summary>Returns the text for the agent's prompt. Its order does not depend on the task, so that a provider can cache it.</summary>
     public string Format() => Format(Lessons.ExceptBy(Matches.SelectMany(lessons => lessons).Select(lesson => lesson.Entry.Id), lesson => lesson.Entry.Id));
 
+    /// <summary>Returns the text for a prompt that has the lessons of the team's own task.</summary>
+    public static string FormatConventions(IReadOnlyList<string> texts) => texts.Count > 0 ? string.Join("\n- ", texts.Prepend(Headings[0])) : "";
+
     /// <summary>Returns the text to append to each of the user's messages, or null if none has any. The tags set it apart from the user's own words.</summary>
     public IReadOnlyList<string>? FormatMatches()
     {

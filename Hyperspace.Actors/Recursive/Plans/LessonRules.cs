@@ -29,7 +29,7 @@ internal static class LessonRules
         };
         return TaskTypes.IsTaskType(named) ? named : null;
 
-        static string? FindInName(string tool) => WorkerTags.FindType([tool.Split('/')[^1]]);
+        static string? FindInName(string tool) => WorkerTags.FindType([tool.Split('/')[^1]]) is { } queue && !WorkerQueues.IsModel(queue) ? queue : null;
     }
 
     /// <summary>Returns whether any worker of a step receives the lessons of its task type.</summary>

@@ -94,7 +94,8 @@ public sealed partial record ProviderFault(FaultKind Kind, int Status, string Re
     /// <summary>Whether the refusal may concern only this prompt, although its words do not show that. A firewall refuses text with status 403.</summary>
     public bool MayConcernPrompt => this is { Kind: FaultKind.Parameter, Status: 400 or 422 } or { Status: 403 } or { Code: DeniedCode };
 
-    private bool IsOwnBudget => this is { Status: 402, Code: "budget_exceeded" };
+    /// <summary>Whether a budget of this peer refused the request, instead of the provider.</summary>
+    public bool IsOwnBudget => this is { Status: 402, Code: "budget_exceeded" };
 
     /// <summary>Returns the fault of a request that had no answer in time.</summary>
     public static ProviderFault TimedOut(TimeSpan timeout) =>

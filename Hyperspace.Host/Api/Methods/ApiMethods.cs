@@ -63,6 +63,7 @@ internal static class ApiMethods
             .AddMethods<TaskMethods>()
             .AddMethods<AbortMethod>()
             .AddMethods<WorkerMethods>()
+            .AddMethods<ModelWorkerMethods>()
             .AddMethods<LedgerMethods>()
             .AddMethods<GossipMethods>();
 

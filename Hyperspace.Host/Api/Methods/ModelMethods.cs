@@ -43,7 +43,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
             Concurrency = r.Concurrency,
         };
 
-    private static string? ParseKey(string? key)
+    internal static string? ParseKey(string? key)
     {
         if (key is null || (key.Length > 0 && key.All(c => c is > ' ' and <= '~')))
         {
@@ -69,7 +69,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
         throw JsonRpcException.BadParams("Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434.");
     }
 
-    private static ModelPrice? ParsePrice(Dto.ModelsSell r)
+    internal static ModelPrice? ParsePrice(Dto.ModelsSell r)
     {
         if (r.PriceIn is { } input)
         {

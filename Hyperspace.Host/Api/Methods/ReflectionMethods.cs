@@ -31,7 +31,7 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
         return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice, begun.IsBusy);
     }
 
-    private async Task<Dto.ReflectionResult> EndAsync(Dto.LearningEndReflection request, CancellationToken cancellationToken)
+    public async Task<Dto.ReflectionResult> EndAsync(Dto.LearningEndReflection request, CancellationToken cancellationToken)
     {
         var end = new ReflectionCommands.End(request.Id, request.Answer, request.Tokens)
         {

@@ -82,6 +82,8 @@ internal static class CommandExamples
         "lessons publish --all --audience team",
         "lessons confirm 5f1c0a7b",
         "lessons rate 5f1c0a7b helpful",
+        "batch week1.csv --prompt invoices.txt --model qwen3:8b --budget 0.50",
+        "batch emails.xlsx --type reply --input subject --input body --limit 10",
         "practice invoices.csv --prompt system.txt --model http://127.0.0.1:11434/v1",
         "practice tasks.txt --agent 'claude -p' --check 'npm test'",
         "lessons approve 5f1c0a7b",

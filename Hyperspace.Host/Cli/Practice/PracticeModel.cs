@@ -45,23 +45,11 @@ internal sealed class PracticeModel(ModelEndpoint endpoint, TimeSpan timeout) : 
     public async Task<Completion> CompleteAsync(string system, string user, int? maxTokens, CancellationToken cancellationToken)
     {
         List<ChatMessage> messages = system.Length > 0 ? [new(ChatRole.System, system), new(ChatRole.User, user)] : [new(ChatRole.User, user)];
-        var answer = await _client.CompleteAsync(messages, CreateOptions(maxTokens), cancellationToken);
-        return answer.Fault switch
-        {
-            null or { Kind: FaultKind.Size or FaultKind.Content } => answer,
-            { MayConcernPrompt: true } fault when await AcceptsOtherPromptAsync(cancellationToken) => answer with
-            {
-                Fault = fault with { Kind = FaultKind.Content },
-            },
-            var fault => throw Stop(fault),
-        };
+        var answer = await _client.CompleteCheckedAsync(messages, CreateOptions(maxTokens), cancellationToken);
+        return answer.Fault is null or { Kind: FaultKind.Size or FaultKind.Content } ? answer : throw Stop(answer.Fault);
     }
 
     public void Dispose() => _client.Dispose();
-
-    // No list has every provider's words, but a harmless prompt shows whether a refusal concerns all prompts.
-    private async Task<bool> AcceptsOtherPromptAsync(CancellationToken cancellationToken) =>
-        (await _client.CompleteAsync([new(ChatRole.User, "Reply with OK.")], CreateOptions(OutputLimits.MinTokens), cancellationToken)).Fault is null;
 
     private ModelRequestOptions CreateOptions(int? maxTokens) =>
         new()

@@ -60,6 +60,28 @@ public sealed class ModelClient : IDisposable
         }
     }
 
+    /// <summary>Returns an answer like <see cref="CompleteAsync"/>. A refusal in unknown words counts as one of the content if another prompt passes.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
+    public async Task<Completion> CompleteCheckedAsync(IReadOnlyList<ChatMessage> messages, ModelRequestOptions options, CancellationToken cancellationToken)
+    {
+        var answer = await CompleteAsync(messages, options, cancellationToken).ConfigureAwait(false);
+        if (answer.Fault is not { MayConcernPrompt: true, Kind: not (FaultKind.Size or FaultKind.Content) } fault)
+        {
+            return answer;
+        }
+
+        var harmless = new ModelRequestOptions
+        {
+            Timeout = options.Timeout,
+            MaxWait = options.MaxWait,
+            Routing = options.Routing,
+            OnWait = options.OnWait,
+            MaxOutputTokens = OutputLimits.MinTokens,
+        };
+        var probe = await CompleteAsync([new(ChatRole.User, "Reply with OK.")], harmless, cancellationToken).ConfigureAwait(false);
+        return probe.Fault is null ? answer with { Fault = fault with { Kind = FaultKind.Content } } : answer;
+    }
+
     /// <summary>Returns the first page of the models at an OpenAI-compatible URL, or the fault that remains after all retries.</summary>
     public async Task<(List<string> Names, ProviderFault? Fault)> ListAsync(ModelRequestOptions options, CancellationToken cancellationToken)
     {

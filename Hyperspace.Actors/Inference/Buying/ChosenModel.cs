@@ -1,0 +1,102 @@
+using Hyperspace.Actors.Inference.Providers;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Chat;
+using Hyperspace.Contracts;
+using Microsoft.Extensions.AI;
+
+namespace Hyperspace.Actors.Inference.Buying;
+
+/// <summary>The model of one job, whose requests share a budget. This type is thread-safe.</summary>
+public sealed class ChosenModel : IDisposable
+{
+    /// <summary>The message of a request that its session cannot pay.</summary>
+    public const string BudgetError = "The session's budget does not cover the model's request.";
+
+    private readonly SharedBudgetTransport _transport;
+    private readonly ModelClient _client;
+
+    internal ChosenModel(string name, Uri? url, ModelTransport transport, TimeProvider time)
+    {
+        Name = name;
+        Url = url;
+        _transport = new(transport);
+        _client = new(_transport, time);
+    }
+
+    /// <summary>The model's name.</summary>
+    public string Name { get; }
+
+    /// <summary>The base URL of the server's OpenAI-compatible API, or null for a model that a peer sells.</summary>
+    public Uri? Url { get; }
+
+    /// <summary>Returns whether a fault concerns only its prompt, so that other requests can succeed.</summary>
+    public static bool ConcernsPrompt(ProviderFault fault) => fault.Kind is FaultKind.Size or FaultKind.Content;
+
+    /// <summary>Returns the error that a fault gives to its work.</summary>
+    public static Refusal ToRefusal(ProviderFault fault) =>
+        fault.IsOwnBudget ? new(ErrorCodes.BudgetExceeded, BudgetError) : new(ErrorCodes.ToolFailed, fault.Describe());
+
+    /// <inheritdoc cref="ModelClient.CompleteCheckedAsync"/>
+    public Task<Completion> CompleteAsync(IReadOnlyList<ChatMessage> messages, ModelRequestOptions options, CancellationToken cancellationToken) =>
+        _client.CompleteCheckedAsync(messages, options, cancellationToken);
+
+    /// <summary>Lets running attempts finish. Any later one throws <see cref="OperationCanceledException"/>.</summary>
+    public void Close() => _transport.IsClosed = true;
+
+    /// <inheritdoc/>
+    public void Dispose() => _client.Dispose();
+
+    /// <summary>Repeats alone an attempt that found no money, because each running attempt reserves far more than it costs.</summary>
+    private sealed class SharedBudgetTransport(ModelTransport inner) : ModelTransport
+    {
+        private readonly SpendingLines.Line _line = new();
+
+        public bool IsClosed { get; set; }
+
+        public override async Task<Completion> SendAsync(IEnumerable<ChatMessage> messages, ModelRequestOptions options, CancellationToken cancellationToken)
+        {
+            await _line.Front.WaitAsync(cancellationToken).ConfigureAwait(false);
+            var attempt = AttemptAsync();
+            _line.Front.Release();
+            var answer = await attempt.ConfigureAwait(false);
+            if (answer.Fault is not { IsOwnBudget: true })
+            {
+                return answer;
+            }
+
+            await _line.Front.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                while (_line.WatchRunning() is { } running)
+                {
+                    await running.WaitAsync(cancellationToken).ConfigureAwait(false);
+                }
+
+                return await AttemptAsync().ConfigureAwait(false);
+            }
+            finally
+            {
+                _line.Front.Release();
+            }
+
+            async Task<Completion> AttemptAsync()
+            {
+                _line.OnStarted();
+                try
+                {
+                    return IsClosed ? throw new OperationCanceledException() : await inner.SendAsync(messages, options, cancellationToken).ConfigureAwait(false);
+                }
+                finally
+                {
+                    _line.OnEnded();
+                }
+            }
+        }
+
+        public override void Dispose()
+        {
+            inner.Dispose();
+            base.Dispose();
+        }
+    }
+}

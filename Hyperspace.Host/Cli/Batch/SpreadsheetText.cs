@@ -1,0 +1,136 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Host.Cli.Batch;
+
+/// <summary>Recognizes what a spreadsheet does to a value that nobody has edited, in the number and date formats of any country.</summary>
+internal static partial class SpreadsheetText
+{
+    // A spreadsheet keeps 15 digits, and shows about ten of a fraction.
+    private const int KeptDigits = 15;
+    private const int ShownDigits = 9;
+    private const double MaxSerialDate = 2_958_465;
+
+    private static readonly string[] TrueWords = ["true", "wahr", "vrai", "verdadero", "vero", "waar", "verdadeiro", "prawda", "истина"];
+    private static readonly string[] FalseWords = ["false", "falsch", "faux", "falso", "onwaar", "fałsz", "ложь"];
+
+    /// <summary>Returns whether two texts differ at most in surrounding spaces and in their line endings.</summary>
+    public static bool IsSame(string original, string cell) => Clean(original) == Clean(cell);
+
+    /// <summary>Returns whether a cell may be the original, as a spreadsheet saves it.</summary>
+    public static bool MayBeRewrite(string original, string cell)
+    {
+        original = Clean(original);
+        cell = Clean(cell);
+        if (original == cell || IsSameWord(TrueWords) || IsSameWord(FalseWords))
+        {
+            return true;
+        }
+
+        var before = Number().Match(original);
+        var after = Number().Match(cell);
+        return before.Success && after.Success ? IsSameNumber(before, after) : IsSameDate(original, cell);
+
+        bool IsSameWord(string[] words) => words.Contains(original, StringComparer.OrdinalIgnoreCase) && words.Contains(cell, StringComparer.OrdinalIgnoreCase);
+    }
+
+    private static string Clean(string text) => text.Trim().ReplaceLineEndings("\n");
+
+    private static bool IsSameNumber(Match before, Match after)
+    {
+        // No spreadsheet adds leading zeros, or changes a currency.
+        var addsZeros = after.Groups["digits"].Value is ['0', >= '0' and <= '9', ..];
+        var currency = after.Groups["currency"].Value;
+        if (addsZeros || (currency.Length > 0 && currency != before.Groups["currency"].Value))
+        {
+            return false;
+        }
+
+        return ReadNumbers(after).Any(shown => ReadNumbers(before).Any(exact => IsRounded(exact.Value, shown)));
+
+        bool IsRounded(double exact, (double Value, int Digits) shown)
+        {
+            var mayBeShortened = after.Groups["exponent"].Success || (shown.Digits >= ShownDigits && !double.IsInteger(shown.Value));
+            if (mayBeShortened)
+            {
+                return Round(exact, Math.Min(shown.Digits, KeptDigits)) == Round(shown.Value, Math.Min(shown.Digits, KeptDigits));
+            }
+
+            // A longer integer ends with zeros instead of its last digits. Any other change of those digits is a person's.
+            var digits = after.Groups["digits"].Value;
+            var isCut = shown.Digits > KeptDigits && digits.TrimEnd('0').Length <= KeptDigits;
+            return shown.Digits > KeptDigits
+                ? digits == before.Groups["digits"].Value.TrimStart('0') || (isCut && Math.Abs(exact - shown.Value) <= Math.Abs(exact) * 1e-14)
+                : Round(exact, KeptDigits) == Round(shown.Value, KeptDigits);
+        }
+
+        static string Round(double value, int digits) => value.ToString($"E{Math.Max(digits, 1) - 1}", CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Returns the values that a number has with a decimal point and with a decimal comma, and their counts of significant digits.</summary>
+    private static IEnumerable<(double Value, int Digits)> ReadNumbers(Match number)
+    {
+        var digits = number.Groups["digits"].Value;
+        var sign = number.Groups["minus"].Success ? "-" : "";
+        string[] readings = [digits, string.Concat(digits.Select(SwapSeparator))];
+        foreach (var plain in readings.Where(text => Grouped().IsMatch(text)).Select(text => string.Concat(text.Where(c => char.IsAsciiDigit(c) || c == '.'))))
+        {
+            var value = double.Parse($"{sign}{plain}{number.Groups["exponent"]}", CultureInfo.InvariantCulture);
+            yield return (number.Groups["percent"].Success ? value / 100 : value, plain.TrimStart('0', '.').Count(char.IsAsciiDigit));
+        }
+
+        static char SwapSeparator(char c) =>
+            c switch
+            {
+                '.' => ',',
+                ',' => '.',
+                _ => c,
+            };
+    }
+
+    private static bool IsSameDate(string original, string cell)
+    {
+        // Other digits in the same format are a person's, even if they only swap the day and the month.
+        if (Digit().Replace(original, "0") == Digit().Replace(cell, "0"))
+        {
+            return false;
+        }
+
+        var shown = ReadDates(cell).ToList();
+        if (double.TryParse(cell.Replace(',', '.'), CultureInfo.InvariantCulture, out var serial) && serial is >= 0 and < MaxSerialDate)
+        {
+            shown = [DateTime.FromOADate(serial)];
+        }
+
+        return ReadDates(original).Any(exact => shown.Exists(date => date == exact || date == exact.AddTicks(-(exact.Ticks % TimeSpan.TicksPerMinute))));
+    }
+
+    /// <summary>Returns the times that a text means with the month first, the day first and the year first.</summary>
+    private static IEnumerable<DateTime> ReadDates(string text)
+    {
+        string[] orders = ["$1/$2/$3", "$2/$1/$3", "$2/$3/$1"];
+        string[] readings = [text, .. orders.Select(order => NumericDate().Replace(text, date => date.Result(order).Trim('/')))];
+        foreach (var reading in readings.Where(reading => reading.Any(char.IsAsciiDigit)))
+        {
+            if (DateTime.TryParse(reading, CultureInfo.InvariantCulture, DateTimeStyles.AllowWhiteSpaces | DateTimeStyles.AdjustToUniversal, out var date))
+            {
+                yield return date;
+            }
+        }
+    }
+
+    [GeneratedRegex(
+        @"\A(?:(?<minus>[-(])|\+)?(?<currency>\p{Sc})?\s?(?<minus>-)?(?<digits>[0-9]{1,3}(?:[.,'\s][0-9]{3})+(?:[.,][0-9]+)?|[0-9]*[.,]?[0-9]+|[0-9]+\.)"
+            + @"(?<exponent>[eE][-+]?[0-9]{1,3})?\s?(?:(?<percent>%)|(?<currency>\p{Sc}))?\)?\z"
+    )]
+    private static partial Regex Number();
+
+    [GeneratedRegex(@"\A(?:[0-9]*|[0-9]{1,3}(?:[,'\s][0-9]{3})+)(?:\.[0-9]*)?\z")]
+    private static partial Regex Grouped();
+
+    [GeneratedRegex(@"\A([0-9]{1,2})[-./]([0-9]{1,2})(?:[-./]([0-9]{2,4}))?\.?(?![0-9])")]
+    private static partial Regex NumericDate();
+
+    [GeneratedRegex("[0-9]")]
+    private static partial Regex Digit();
+}

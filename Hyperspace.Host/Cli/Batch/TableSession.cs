@@ -1,0 +1,56 @@
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Batch;
+
+/// <summary>The session that pays for a table. If the peer has forgotten it, a new one gets the rest of the table's budget.</summary>
+internal sealed class TableSession(ApiClient api, BatchJournal journal)
+{
+    private const int LastStep = -1;
+
+    public string Id => journal.Table.SessionId!;
+
+    /// <summary>Begins or reopens the session. Without a budget, the table keeps its own.</summary>
+    public async Task OpenAsync(decimal? budget, string name, CancellationToken cancellationToken)
+    {
+        var table = journal.Table with { Budget = budget ?? journal.Table.Budget };
+        if (table.SessionId is { } id && await FindAsync(id, cancellationToken) is { Budget: var known })
+        {
+            var total = Math.Max(table.Budget - table.EarlierSpent, known.Spent + known.Reserved);
+            await api.CallAsync(new StateResume(id, total, Tasks: false, LastStep), cancellationToken);
+            journal.Save(table);
+            return;
+        }
+
+        var reflection = table.EarlierReflection + table.Reflection;
+        var spent = reflection + journal.Attempts.Sum(attempt => attempt.Cost);
+        var session = await api.CallAsync(new StateBegin(Math.Max(0, table.Budget - spent), AgentId: $"batch {name}"), cancellationToken);
+        journal.Save(table with { SessionId = session.Id, EarlierSpent = spent, EarlierReflection = reflection, Reflection = 0 });
+        journal.Sync();
+    }
+
+    /// <summary>Records the spending on reflections, and ends the session unless a task is still running.</summary>
+    public async Task CloseAsync()
+    {
+        var session = await api.CallAsync(new StateGet(Id, LastStep, TaskText: false));
+        journal.Save(journal.Table with { Reflection = session.Budget.Spent - session.Tasks.Cost });
+        if (session is { RunningTasks: 0, RunningCalls: 0 })
+        {
+            await api.CallAsync(new StateEnd(Id, From: LastStep));
+        }
+    }
+
+    private async Task<Session?> FindAsync(string id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await api.CallAsync(new StateGet(id, LastStep, TaskText: false), cancellationToken);
+        }
+        catch (CommandException e) when (e.Code == ErrorCodes.SessionNotFound)
+        {
+            return null;
+        }
+    }
+}

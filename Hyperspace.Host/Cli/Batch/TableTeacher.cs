@@ -1,0 +1,192 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Batch;
+
+/// <summary>Rates the tasks whose rows a person has reviewed, and has a model turn the corrections into lessons.</summary>
+internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string taskType, BatchReport report, CancellationToken cancellationToken)
+{
+    private const double Neutral = 0.5;
+    private const int MaxListedLessons = 1000;
+    private const int MaxIdleRequests = 20;
+    private const string NoAnswer = "The row has no answer of a worker to correct. Your text stays in the file. To teach it, use 'hyperspace lessons add'.";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
+
+    /// <summary>Sends each review that has changed since the form was last read.</summary>
+    public async Task RateAsync(ReviewForm form, List<BatchRow> rows)
+    {
+        using var progress = ProgressIndicator.Start("Reading the reviews");
+        var inputs = rows.ToDictionary(row => row.Key);
+        var edits = form.Rows.Select(row => (row.Line, row.Attempt, Edit: ReadEdit(form, row, inputs))).Where(row => row.Edit is not null);
+        foreach (var copies in edits.GroupBy(row => row.Attempt!.Number))
+        {
+            var reviewed = copies.Where(row => row.Edit!.Review != Review.None).DistinctBy(row => row.Edit!.Review).ToList();
+            if (reviewed.Count > 1)
+            {
+                reviewed.ForEach(row => report.AddObstacle(row.Line, "Copies of one row have different reviews. Keep one of them."));
+                continue;
+            }
+
+            var (line, attempt, edit) = reviewed is [var only] ? only : copies.First();
+            if (edit!.Review != (attempt!.Review ?? Review.None))
+            {
+                attempt = journal.Save(await RateAsync(attempt, edit.Review));
+            }
+
+            if (attempt.Obstacle is { } obstacle)
+            {
+                report.AddObstacle(line, obstacle);
+            }
+        }
+    }
+
+    /// <summary>Waits until the corrections are read, and reports the new lessons. Without a model of the command, the peer finds its own.</summary>
+    public async Task LearnAsync(LearningReflect? request, Func<Task> rateAsync)
+    {
+        var known = (await ListLessonsAsync()).Select(lesson => lesson.Id).ToHashSet();
+        await rateAsync();
+        var hasReviews = journal.Attempts.Any(attempt => attempt is { Review: not null, Obstacle: null });
+        if (!hasReviews)
+        {
+            return;
+        }
+
+        using (ProgressIndicator.Start("Learning from the corrections"))
+        {
+            await (request is null ? AwaitPeerAsync() : ReflectAsync(request));
+        }
+
+        var lessons = await ListLessonsAsync();
+        report.Lessons.AddRange(lessons.Where(lesson => lesson.Status == "active" && !known.Contains(lesson.Id)).Select(lesson => lesson.Text).Reverse());
+        var status = await GetStatusAsync();
+        report.Held = status?.Held ?? 0;
+        report.Unread = status?.Progress.Unread ?? 0;
+        report.Notes.AddRange(report.Unread > 0 && report.Notes.Count == 0 ? [status!.Progress.Summary.Split('\n')[^1]] : []);
+    }
+
+    private static bool IsAcceptance(string remark) => remark.TrimEnd('.', '!').Equals("ok", StringComparison.OrdinalIgnoreCase);
+
+    private static (double Reward, object? Correction) ToRating(Review review)
+    {
+        var remark = IsAcceptance(review.Remark) ? "" : review.Remark;
+        var answer = review.Answer is null ? null : JsonNode.Parse(review.Answer);
+        return (answer, remark) switch
+        {
+            (null, "") => (review.Remark.Length > 0 ? 1 : Neutral, null),
+            (null, _) => (Neutral, remark),
+            (_, "") => (0, Values.ToElement(answer)),
+            _ => (0, $"{JsonText.ToCell(answer)}\n\nRemark: {remark}"),
+        };
+    }
+
+    /// <summary>Returns a row's edit, or null if the row cannot be read as a review.</summary>
+    private Edit? ReadEdit(ReviewForm form, FormRow row, Dictionary<string, BatchRow> inputs)
+    {
+        if (row.Attempt is not { } attempt)
+        {
+            report.AddObstacle(row.Line, "The row has no task ID of this table, and is left as it is. To have a new row answered, add it to the input.");
+            return null;
+        }
+
+        var edit = form.Read(row, attempt);
+        var isNew = edit.Review != (attempt.Review ?? Review.None);
+        var obstacle = edit switch
+        {
+            _ when isNew && inputs.TryGetValue(attempt.Row, out var input) && !form.ShowsInput(row, attempt, input) =>
+                "The row's input differs from what its task received. Undo that edit, or a sort of only some columns. To change a row, edit the input.",
+            { IsCleared: true, Review.Remark: "" } => "The answer was emptied. Type the right answer, or a remark.",
+            _ => null,
+        };
+        if (obstacle is not null)
+        {
+            report.AddObstacle(row.Line, obstacle);
+            return null;
+        }
+
+        if (edit is { IsRewritten: true, Review.Remark: "", Review.Answer: null })
+        {
+            report.AddObstacle(row.Line, "The answer differs only as spreadsheets rewrite numbers and dates. If you meant the change, add a remark.");
+        }
+
+        return edit;
+    }
+
+    private async Task<Attempt> RateAsync(Attempt attempt, Review review)
+    {
+        var reviewed = attempt with { Review = review == Review.None ? null : review, Obstacle = null };
+        if (attempt.Answer is null)
+        {
+            return reviewed with { Obstacle = review == Review.None ? null : NoAnswer };
+        }
+
+        // A coding agent may rate a task, but not as a reviewer.
+        var rater = ApiClient.User == CallerKind.CodingAgent ? "user" : "reviewer";
+        var (reward, correction) = ToRating(review);
+        try
+        {
+            await api.CallAsync(new RecursiveRate(attempt.TaskId, reward, Correction: correction, By: rater), cancellationToken);
+            report.CountReview(review.Answer is not null, correction is not null, reward == 1);
+            return reviewed;
+        }
+        catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.TooLarge or ErrorCodes.InvalidParams)
+        {
+            var cause = e.Code == ErrorCodes.NotFound ? "The row's task has expired, or ran on another peer." : e.Message;
+            return reviewed with { Obstacle = review == Review.None ? null : $"{cause} Your text stays in the file. To teach it, use 'hyperspace lessons add'." };
+        }
+    }
+
+    private async Task ReflectAsync(LearningReflect request)
+    {
+        var unread = long.MaxValue;
+        for (var idle = 0; idle < MaxIdleRequests; )
+        {
+            var step = await api.CallAsync(request with { Retry = unread == long.MaxValue }, cancellationToken);
+            report.Notes.AddRange(step.Rejected.Except(report.Notes).ToList());
+            if (step.Error is { } error)
+            {
+                report.Notes.Add($"The model could not read the corrections. {BatchReport.Explain(error)}");
+            }
+
+            if (step is { Status: "done" } or { Error: not null })
+            {
+                return;
+            }
+
+            if (step.Status == "busy")
+            {
+                await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
+                continue;
+            }
+
+            // An audit or a count of accepted answers reads no correction.
+            var left = (await GetStatusAsync())?.Progress.Unread ?? 0;
+            idle = left < unread ? 0 : idle + 1;
+            unread = left;
+        }
+    }
+
+    private async Task AwaitPeerAsync()
+    {
+        var unread = long.MaxValue;
+        var changedAt = RealTime.Clock.GetTimestamp();
+        while (await GetStatusAsync() is { Progress: { Unread: > 0, IsDue: true } progress } && RealTime.Clock.GetElapsedTime(changedAt) < MaxStandstill)
+        {
+            changedAt = progress.Unread < unread ? RealTime.Clock.GetTimestamp() : changedAt;
+            unread = progress.Unread;
+            await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
+        }
+    }
+
+    private async Task<PlaybookStatus?> GetStatusAsync() => (await api.CallAsync(new PlaybookList(taskType), cancellationToken)).Playbooks?.FirstOrDefault();
+
+    private async Task<IReadOnlyList<Lesson>> ListLessonsAsync() =>
+        (await api.CallAsync(new LessonsList(taskType, Status: "active", Limit: MaxListedLessons), cancellationToken)).Lessons;
+}
