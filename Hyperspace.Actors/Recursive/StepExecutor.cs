@@ -435,7 +435,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var resumedFrom = step.Attempt == 1 ? state.Begun.Request.ResumedFrom : null;
-        var (earlier, unreadable) = await FindEarlierSubtaskAsync(resumedFrom, step.Step.Id).ConfigureAwait(false);
+        var (earlier, unreadable) = await EarlierSubtasks.FindAsync(services, resumedFrom, step.Step.Id).ConfigureAwait(false);
         if (unreadable is not null)
         {
             return unreadable;
@@ -456,6 +456,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Lineage = state.SubtaskLineage,
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
+            EarlierCost = earlier?.TotalSpent,
             IsForStrangersOnly =
                 state.Begun.Request.IsForStrangersOnly
                 || (IsPlanFromStranger(state, step) && AudienceRules.MayReachStranger(state.Begun.Request, state.Plan, step.Step, services.Directory)),
@@ -494,39 +495,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
     public Task<Reply<TaskView>> ForwardAsync(TaskCommands.Answer answer) => services.AskAsync<ActorKeys.Tasks, TaskView>(answer, GracePeriod);
-
-    // Finds the last subtask that ran a step's nested plan, in the chain of tasks that a task resumes.
-    private async Task<(TaskView? Subtask, Refusal? Refusal)> FindEarlierSubtaskAsync(TaskId? resumed, string stepId)
-    {
-        while (resumed is { } id)
-        {
-            var task = await GetAsync(id).ConfigureAwait(false);
-            var step = task.Value?.Steps.First(s => s.Id == stepId);
-            var found = task;
-            if (step?.Subtask is { } subtaskId)
-            {
-                found = await GetAsync(subtaskId).ConfigureAwait(false);
-            }
-
-            if (found.Refusal is { Code: not ErrorCodes.NotFound } refusal)
-            {
-                return (null, refusal);
-            }
-
-            if (step?.Subtask is not null && found.Value is { } subtask)
-            {
-                // An output that the step's schema rejected would be rejected again.
-                var wasRejected = step.Status == WorkStatus.Failed && subtask.Status == WorkStatus.Completed;
-                return (wasRejected ? null : subtask, null);
-            }
-
-            resumed = task.Value?.Request.ResumedFrom;
-        }
-
-        return default;
-
-        Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
-    }
 
     private async ValueTask<bool> HasPinnedWorkerFailedAsync(TaskState state, TaskEffects.Route route, ToolId pinned, CancellationToken cancellationToken)
     {

@@ -51,12 +51,20 @@ internal sealed class TaskBudget(TaskServices services)
         }
 
         var session = reply.Value;
+        if (session.Status == SessionStatus.Active && !payer.IsAccount())
+        {
+            // The handlers of a resumed session's tasks must not count as canceled.
+            services.Cancellations.Remove(payer);
+        }
+
         var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.ParseLineage(session.Context) : request.Lineage;
         return request with
         {
             // Other reservations may be released while the task runs.
             Budget = request.Budget ?? session.Budget.Remaining + session.Budget.Reserved,
             DrawsOnSession = request.Budget is null || request.DrawsOnSession,
+            HasOwnLimit = request is { Budget: not null, DrawsOnSession: true },
+            BudgetRaises = session.BudgetRaises,
             Lineage = lineage,
             IsShared = request.IsShared && !lineage.IsPrivate,
             TokenId = request.TokenId ?? session.TokenId,
@@ -76,6 +84,11 @@ internal sealed class TaskBudget(TaskServices services)
     /// <summary>Opens the task's account. Returns null on success, or the refusal.</summary>
     public async Task<Refusal?> FundAsync(TaskState task)
     {
+        if (task.Begun.Request.ResumedFrom is { } earlier && await UncountAsync(earlier).ConfigureAwait(false) is { } unavailable)
+        {
+            return unavailable;
+        }
+
         // The budget is reserved first, so that a refused task opens nothing. An account's own command includes the hold.
         if (!task.Begun.HasAccount && CreateHold(task.Begun) is { } hold)
         {
@@ -160,6 +173,22 @@ internal sealed class TaskBudget(TaskServices services)
         return new(account.Budget.Spent < account.Budget.Max ? account.Budget.Spent : account.Budget.Max, account.HasPrivateSteps, account.AwaitsRefunds);
     }
 
+    private static string? GetError(WorkStatus status, string? error) => status == WorkStatus.Canceled ? TraceStep.TaskCanceled : error;
+
+    // Returns only a refusal that a retry can avoid. The earlier task and its session may have been deleted.
+    private async Task<Refusal?> UncountAsync(TaskId task)
+    {
+        var earlier = await services.AskUntilAnsweredAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task)).ConfigureAwait(false);
+        var refusal = earlier.Refusal;
+        if (earlier.Value is { Status: WorkStatus.Failed or WorkStatus.Canceled, Request.SessionId: { } payer } ended)
+        {
+            var replace = new SessionCommands.ReplaceTask(payer, task.Value, GetError(ended.Status, ended.Error));
+            refusal = (await services.AskSessionAsync<SessionView>(replace).ConfigureAwait(false)).Refusal;
+        }
+
+        return refusal?.Code is ErrorCodes.Timeout or ErrorCodes.JournalFailed ? refusal : null;
+    }
+
     private async ValueTask<bool> ServesOtherPeerAsync(SessionId session)
     {
         if (TaskCommands.FindOwner(session) is not { } parent)
@@ -177,7 +206,7 @@ internal sealed class TaskBudget(TaskServices services)
         var ended = state.Ended!;
         var duration = services.Time.GetUtcNow() - begun.At;
         var succeeded = ended.Status == WorkStatus.Completed;
-        var error = ended.Status == WorkStatus.Canceled ? TraceStep.TaskCanceled : ended.Error?.ToErrorText();
+        var error = GetError(ended.Status, ended.Error?.ToErrorText());
         var input = TraceStep.ReferToTask(begun.Request.Input);
         return new TraceStep(
             0,

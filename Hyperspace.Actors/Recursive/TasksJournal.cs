@@ -35,6 +35,7 @@ internal static class TasksJournal
             .Map<TaskEvents.Interrupted, TaskInterruptedV1>("task-interrupted:1")
             .Map<TaskEvents.StepStarted, StepStartedV1>("task-step-started:1")
             .Map<TaskEvents.StepEnded, StepEndedV1>("task-step-ended:1")
+            .Map<TaskEvents.StepInherited, StepInheritedV1>("task-step-inherited:1")
             .Map<TaskEvents.AnswerKept, AnswerKeptV1>("task-answer-kept:1")
             .Map<TaskEvents.BackupStarted, BackupStartedV1>("task-backup-started:1")
             .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1")

@@ -13,6 +13,7 @@ internal static class SessionDurability
         {
             // A task's reply syncs its account and its steps.
             SessionCommands.Begin begin => TaskCommands.FindOwner(begin.SessionId) is null,
+            SessionCommands.ReplaceTask => false,
             SessionCommands.End { Charge: not null } or SessionCommands.CountRefusedTask or SessionCommands.Commit { IsTaskStep: true } => false,
 
             // A payment syncs its reservation, and a deferred call has no reply yet.

@@ -73,6 +73,16 @@ internal static class SessionEvents
     /// <summary>A task ended without an account. The step's name is the task's ID.</summary>
     public sealed record TaskRefused(TraceStep Step) : ISessionEvent;
 
+    /// <summary>Another task resumes a failed or canceled task, which therefore leaves the counts. Its cost stays.</summary>
+    /// <param name="Task">The task's ID.</param>
+    /// <param name="ReasonHash">The <see cref="TaskTally.HashReason">hash</see> of its error, or null if it was canceled.</param>
+    /// <param name="Code">The code of its error.</param>
+    /// <param name="At">The time of the replacement.</param>
+    public sealed record TaskReplaced(string Task, long? ReasonHash, string Code, DateTimeOffset At) : ISessionEvent;
+
+    /// <summary>The session is active, with this total budget.</summary>
+    public sealed record Resumed(Amount Max) : ISessionEvent;
+
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent
     {

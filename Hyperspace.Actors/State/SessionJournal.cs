@@ -24,6 +24,8 @@ internal static class SessionJournal
             .Map<SessionEvents.Resized, ReservationResizedV1>("session-resized:1")
             .Map<SessionEvents.Committed, ReservationCommittedV1>("session-committed:1")
             .Map<SessionEvents.TaskRefused, TaskRefusedV1>("session-task-refused:1")
+            .Map<SessionEvents.TaskReplaced, TaskReplacedV1>("session-task-replaced:1")
+            .Map<SessionEvents.Resumed, SessionResumedV1>("session-resumed:1")
             .Map<SessionEvents.Refunded, ReservationRefundedV1>("session-refunded:1")
             .Map<SessionEvents.RefundClaimed, RefundClaimedV1>("session-refund-claimed:1")
             .Map<SessionEvents.Released, ReservationReleasedV1>("session-released:1")
@@ -79,6 +81,8 @@ internal static class SessionJournal
             Accounts = { state.Accounts.OrderBy(account => account.Key, StringComparer.Ordinal).Select(account => ToMessage(account.Value)) },
             ClosedAccounts = { state.ClosedAccounts },
             Tokens = state.Tokens,
+            FirstBudget = state.FirstBudget is { } first ? Mapper.Write(first, new MoneyV1()) : null,
+            BudgetRaises = state.BudgetRaises,
             FinishedTasks = state.FinishedTasks == TaskTally.Empty ? null : ToMessage(state.FinishedTasks),
             Keyed = { state.IdempotentOperations.OrderBy(k => k.Key, StringComparer.Ordinal).Select(k => Mapper.Write(k.Value, new KeyedOperationV1())) },
         };
@@ -145,6 +149,8 @@ internal static class SessionJournal
             MetersByAge = [.. meters.Values.Select(meter => (meter.At, meter.MeterId))],
             ServesEndUsers = message.ServesEndUsers || meters.Values.Any(meter => meter.ServesEndUsers),
             Tokens = message.Tokens,
+            FirstBudget = message.FirstBudget is null ? null : Mapper.Read<Amount>(message.FirstBudget),
+            BudgetRaises = message.BudgetRaises,
             FinishedTasks = ReadTally(message.FinishedTasks, trace),
             Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
             Accounts = message.Accounts.Select(ToRecord).ToImmutableDictionary(account => TaskAccounts.GetTask(account.Begun.Id)),

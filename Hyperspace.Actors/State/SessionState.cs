@@ -28,8 +28,14 @@ internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? R
 /// </summary>
 internal sealed partial record SessionState
 {
-    /// <summary>The event that began the session.</summary>
+    /// <summary>The event that began the session, with the current budget.</summary>
     public required SessionEvents.Begun Begun { get; init; }
+
+    /// <summary>The budget with which the session began, or null if it was never resumed.</summary>
+    public Amount? FirstBudget { get; init; }
+
+    /// <inheritdoc cref="SessionView.BudgetRaises"/>
+    public int BudgetRaises { get; init; }
 
     /// <summary>The event that ended the session, or null if the session is active.</summary>
     public SessionEvents.Ended? Ended { get; init; }
@@ -110,6 +116,8 @@ internal sealed partial record SessionState
             (null, SessionCommands.Begin begin) => DecideFirstBegin(begin, now),
             (null, _) => NotFound(command.SessionId),
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
+            (_, SessionCommands.Resume resume) => state.DecideResume(resume.Max is { } max ? state.NormalizeCurrency(max) : state.Begun.Max),
+            (_, SessionCommands.ReplaceTask replace) => state.DecideReplace(replace, now),
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
@@ -147,8 +155,10 @@ internal sealed partial record SessionState
             (_, SessionEvents.TaskRefused { Step: var task }) => state with
             {
                 Completed = state.Completed.Add(task.Name, task.StartedAt),
-                FinishedTasks = state.FinishedTasks.Add(task),
+                FinishedTasks = state.AddToTally(task),
             },
+            (_, SessionEvents.TaskReplaced replaced) => state.Replace(replaced),
+            (_, SessionEvents.Resumed resumed) => state.Resume(resumed.Max),
             (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
@@ -212,6 +222,7 @@ internal sealed partial record SessionState
         {
             StepCount = Trace.Count,
             IsCanceled = Ended is { IsCanceled: true },
+            BudgetRaises = BudgetRaises,
             RunningTasks = OpenTasks,
             RunningCalls = Open.Count - OpenTasks,
             HasPrivateSteps = Trace.HasPrivateSteps,
@@ -232,6 +243,12 @@ internal sealed partial record SessionState
         return payment.Refunded;
     }
 
+    /// <summary>Returns the refusal for a budget that no session can have, or null.</summary>
+    public static Refusal? ValidateBudget(Amount max) =>
+        max.MicroUnits > Amount.MaxMicroUnits
+            ? new(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.")
+            : null;
+
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
         if (begin.SessionId.GetRoot().Value.Length is 0 or > SessionLimits.MaxNameLength || begin.AgentId?.Length > SessionLimits.MaxNameLength)
@@ -240,8 +257,8 @@ internal sealed partial record SessionState
                 $"Invalid id: a session id must have 1 to {SessionLimits.MaxNameLength} characters, and an agent id at most "
                     + $"{SessionLimits.MaxNameLength}."
             );
-        if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
-            return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
+        if (ValidateBudget(begin.Max) is { } tooLarge)
+            return tooLarge;
         if (TraceText.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes)
             return new Refusal(
                 ErrorCodes.TooLarge,
@@ -260,13 +277,6 @@ internal sealed partial record SessionState
             }
         );
     }
-
-    // A task derives its session's context from the current limits, which an upgrade can change.
-    private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
-        (begin.AgentId, begin.Max, begin.MaxTokens) == (Begun.AgentId, Begun.Max, Begun.MaxTokens)
-        && (begin.Context == Begun.Context || Begun.Context == TraceErasure.ErasedJson || TaskCommands.FindOwner(Begun.Id) is not null)
-            ? SessionDecision.NoChange
-            : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 
     // A zero amount is valid against a budget in any currency.
     private Amount NormalizeCurrency(Amount amount) => amount.IsZero ? Amount.Zero(Begun.Max.Currency) : amount;
@@ -467,7 +477,7 @@ internal sealed partial record SessionState
         var next = Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer) with
         {
             Tokens = Tokens + committed.Tokens,
-            FinishedTasks = isTask ? FinishedTasks.Add(committed.Step) : FinishedTasks,
+            FinishedTasks = isTask ? this.AddToTally(committed.Step) : FinishedTasks,
         };
         if (!committed.MayBeRefunded || Open[committed.ReservationId].ChannelKey is not { } channel)
             return next;
@@ -524,7 +534,8 @@ internal sealed partial record SessionState
         return next.Retire(step.Index);
     }
 
-    private TraceStep ToTraceStep(TraceStep step, Amount cost) => TraceText.TruncateStep(Conceal(step)) with { Cost = cost };
+    /// <summary>Returns a step as the session stores it.</summary>
+    public TraceStep ToTraceStep(TraceStep step, Amount cost) => TraceText.TruncateStep(Conceal(step)) with { Cost = cost };
 
     private TraceStep Conceal(TraceStep step) =>
         ServesEndUsers

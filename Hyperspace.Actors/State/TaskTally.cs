@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -28,10 +31,30 @@ internal sealed partial record TaskTally
     /// <summary>Returns totals that hold only some groups of failed tasks.</summary>
     public static TaskTally FromGroups(IEnumerable<FailureGroup> groups) => groups.Aggregate(Empty, (tally, group) => tally.Put(group));
 
+    /// <summary>Returns a hash of the pattern of a task's error, or null if the task was canceled.</summary>
+    public static long? HashReason(TraceStep task) => task.Error == TraceStep.TaskCanceled ? null : Hash(GetPattern(GetReason(task)));
+
+    /// <summary>Returns the totals with the cost of a task that does not count.</summary>
+    public TaskTally AddCost(TraceStep task) => this with { CostMicro = CostMicro + task.Cost.MicroUnits };
+
+    /// <summary>Returns the totals with one failed or canceled task fewer.</summary>
+    public TaskTally Remove(SessionEvents.TaskReplaced task)
+    {
+        if (task.ReasonHash is not { } hash)
+        {
+            return this with { Canceled = Math.Max(0, Canceled - 1) };
+        }
+
+        // A task without a group of its own is among the other or the erased reasons of its code.
+        string[] shared = [ErrorText.Format(task.Code, OtherReasons), ErrorText.Format(task.Code, TraceContent.Erased)];
+        var pattern = Failures.Keys.MaxBy(known => (Hash(known) == hash, shared.Contains(known), ErrorText.GetKnownCode(known) == task.Code));
+        return pattern is null ? this : RemoveOne(pattern);
+    }
+
     /// <summary>Returns the totals with one more finished task.</summary>
     public TaskTally Add(TraceStep task)
     {
-        var charged = this with { CostMicro = CostMicro + task.Cost.MicroUnits };
+        var charged = AddCost(task);
         return task switch
         {
             { Ok: true } => charged with { Completed = Completed + 1 },
@@ -49,10 +72,13 @@ internal sealed partial record TaskTally
             return this;
         }
 
-        var others = group.Count > 1 ? Failures.SetItem(pattern, group with { Count = group.Count - 1 }) : Failures.Remove(pattern);
         var reason = ErrorText.Format(ErrorText.GetKnownCode(group.Reason), TraceContent.Erased);
-        return (this with { Failures = others }).Put(new(reason, 1, task.Workers));
+        return RemoveOne(pattern).Put(new(reason, 1, task.Workers));
     }
+
+    private static long Hash(string pattern) => BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(pattern)));
+
+    private static string GetReason(TraceStep task) => Truncation.ToLength(ErrorText.ToToolsWords(task.Error ?? ""), SessionLimits.MaxFailureReasonLength);
 
     private static string GetPattern(string reason) => Values().Replace(reason, Varies);
 
@@ -70,9 +96,15 @@ internal sealed partial record TaskTally
 
     private FailureGroup ToGroup(TraceStep task)
     {
-        var reason = Truncation.ToLength(ErrorText.ToToolsWords(task.Error ?? ""), SessionLimits.MaxFailureReasonLength);
+        var reason = GetReason(task);
         var hasRoom = Failures.Count < SessionLimits.MaxFailureGroups || Failures.ContainsKey(GetPattern(reason));
         return hasRoom ? new(reason, 1, task.Workers) : new(ErrorText.Format(ErrorText.GetKnownCode(reason), OtherReasons), 1, Workers: "");
+    }
+
+    private TaskTally RemoveOne(string pattern)
+    {
+        var group = Failures[pattern];
+        return this with { Failures = group.Count > 1 ? Failures.SetItem(pattern, group with { Count = group.Count - 1 }) : Failures.Remove(pattern) };
     }
 
     // Errors that differ only in their values, such as an item's number, share a group.

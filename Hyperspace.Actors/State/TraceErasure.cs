@@ -118,7 +118,7 @@ internal sealed class TraceErasure(EraseSteps command)
         var operations = session.IdempotentOperations.Values.Select(known =>
             known.Step is { } index && steps.ContainsKey(index) ? known with { Answer = Erase(known.Answer) } : known
         );
-        var failedTasks = steps.Values.Where(step => step is { Kind: StepKinds.Task, Ok: false });
+        var failedTasks = steps.Values.Where(step => step is { Kind: StepKinds.Task, Ok: false } && !session.IsReplaced(step.Name));
         var erased = session with
         {
             Trace = session.Trace.ReplaceText(steps.Values.Select(Erase)),

@@ -27,7 +27,10 @@ namespace Hyperspace.Client.Api;
 /// Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get.
 /// </param>
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
-/// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
+/// <param name="IdempotencyKey">
+/// The idempotency key. A retry with the same key returns the task's latest attempt, which is not executed or paid again. If that attempt has failed or
+/// was canceled, and the session's or the task's budget has grown since it began, the task is resumed. The task's budget covers all its attempts.
+/// </param>
 /// <param name="Audience">
 /// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle
 /// and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any
@@ -125,7 +128,7 @@ public sealed record RecursiveAnswer(
 /// <summary>
 /// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other steps keep their open questions,
 /// and their answers go to the worker that asked. Calling this method again returns the same new task. If the new task has also failed or was canceled, it
-/// is resumed in turn. A task with a denied approval cannot be resumed.
+/// is resumed in turn. The new task replaces the earlier one in lists and counts, and includes its cost. A task with a denied approval cannot be resumed.
 /// </summary>
 /// <param name="TaskId">The ID of the failed or canceled task.</param>
 /// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>
@@ -155,12 +158,14 @@ public sealed record RecursiveResume(
 /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
 /// <param name="Limit">The maximum number of tasks to return.</param>
 /// <param name="Status">Returns only tasks with this status. With "failed", each task has its error.</param>
+/// <param name="IncludeReplaced">Whether to also list the earlier attempts of resumed tasks.</param>
 [Method("recursive.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveList(
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? Before = null,
     [Range(1, 1000)] int Limit = 100,
-    [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string? Status = null
+    [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string? Status = null,
+    bool IncludeReplaced = false
 ) : IRequest<IReadOnlyList<ListedTask>>;
 
 /// <summary>Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task.</summary>
@@ -343,7 +348,7 @@ public sealed record TaskStep(
 /// </param>
 /// <param name="Error">The error code and message, if the task failed.</param>
 /// <param name="Budget">The maximum total cost of the task.</param>
-/// <param name="Spent">The amount spent so far, including subtasks.</param>
+/// <param name="Spent">The amount spent so far, including subtasks and the tasks that it resumes.</param>
 /// <param name="StartedAt">The time at which the task started.</param>
 /// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
 /// <param name="Steps">The status and result of each step.</param>

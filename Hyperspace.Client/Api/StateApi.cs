@@ -8,7 +8,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="Budget">The total budget of the session.</param>
 /// <param name="AgentId">The ID of the agent that owns the session.</param>
 /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
-/// <param name="IdempotencyKey">The idempotency key. A retry with the same key and parameters returns the existing session.</param>
+/// <param name="IdempotencyKey">
+/// The idempotency key. A retry with the same key and parameters returns the existing session. A repeat with a larger budget raises that session's
+/// budget, and reopens the session if it has ended.
+/// </param>
 /// <param name="MaxTokens">The number of input and output tokens after which model requests are rejected. The default is no limit.</param>
 [Method("state.begin", Allow.Agent | Allow.Remote, ResultText.HasOrigin)]
 public sealed record StateBegin(
@@ -64,6 +67,18 @@ public sealed record StateEnd([MaxLength(128)] string SessionId, object? Result 
 [Method("state.cancel", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record StateCancel([MaxLength(128)] string SessionId, int From = 0) : IRequest<Session>;
 
+/// <summary>
+/// Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks. Returns once those tasks
+/// are stored, and state.get counts them as they finish. They draw on the session's budget, each within its own. A task with a denied approval stays
+/// failed, and a token resumes only its own tasks.
+/// </summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="Budget">The new total budget. It cannot be lowered below the amount that is spent and reserved. Defaults to the current one.</param>
+/// <param name="Tasks">Whether to resume the failed and canceled tasks. If false, the call only reopens the session and sets its budget.</param>
+/// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
+[Method("state.resume", Allow.Agent, ResultText.HasOrigin)]
+public sealed record StateResume([MaxLength(128)] string SessionId, BudgetTerms? Budget = null, bool Tasks = true, int From = 0) : IRequest<Session>;
+
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Operation">The name of the operation, such as inference.request.</param>
@@ -101,7 +116,7 @@ public sealed record Session(
     SessionTasks Tasks
 );
 
-/// <summary>All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one.</summary>
+/// <summary>All tasks of a session, by status. Their subtasks do not count, and a resumed task replaces its earlier attempt.</summary>
 /// <param name="Total">The number of tasks.</param>
 /// <param name="Waiting">The number of tasks that wait for a worker, including those of a burst that an SDK still holds back.</param>
 /// <param name="Running">The number of tasks with a running step.</param>
@@ -109,7 +124,7 @@ public sealed record Session(
 /// <param name="Completed">The number of completed tasks.</param>
 /// <param name="Failed">The number of failed tasks.</param>
 /// <param name="Canceled">The number of canceled tasks.</param>
-/// <param name="Cost">The cost of the tasks that have ended, less refunds, in the session's currency.</param>
+/// <param name="Cost">The cost of the tasks and attempts that have ended, less refunds, in the session's currency.</param>
 /// <param name="Failures">The failed tasks grouped by reason, largest group first.</param>
 /// <param name="WaitReason">The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn.</param>
 public sealed record SessionTasks(

@@ -20,7 +20,10 @@ public static class SessionCommands
     /// <summary>The value of <see cref="Get.From"/> that selects no step.</summary>
     public const int NoSteps = int.MaxValue;
 
-    /// <summary>Starts a session. This command is idempotent for the same ID and parameters. Replies with <see cref="SessionView"/>.</summary>
+    /// <summary>
+    /// Starts a session. This command is idempotent for the same ID and parameters, and a repeat with a larger budget acts as <see cref="Resume"/>. Replies
+    /// with <see cref="SessionView"/>.
+    /// </summary>
     /// <param name="SessionId">The ID of the new session.</param>
     /// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
     /// <param name="Max">The total budget of the session.</param>
@@ -180,6 +183,17 @@ public static class SessionCommands
         /// <summary>Whether the session also stops paying for its tasks, even if it has already ended. The reply then lists them.</summary>
         public bool Cancels { get; init; }
     }
+
+    /// <summary>Reopens a session if it has ended, and sets its budget. This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="Max">The new total budget, or null to keep the current one.</param>
+    public sealed record Resume(SessionId SessionId, Amount? Max) : ScopedCommand, ISessionMessage;
+
+    /// <summary>Removes a failed or canceled task from the session's counts, because another task resumes it. This command is idempotent.</summary>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="Task">The task's ID.</param>
+    /// <param name="Error">The <see cref="TraceStep.Error"/> of the task's step.</param>
+    public sealed record ReplaceTask(SessionId SessionId, string Task, string? Error) : ISessionMessage;
 
     /// <summary>Reports the activity of a task whose cost is not yet charged. The report is not persisted. No reply is sent.</summary>
     /// <param name="SessionId">The session that pays for the task.</param>
@@ -356,6 +370,9 @@ public sealed record SessionView(
 
     /// <summary>Whether the session was canceled, and therefore pays for no more work.</summary>
     public bool IsCanceled { get; init; }
+
+    /// <summary>The number of times that the session's budget was raised.</summary>
+    public int BudgetRaises { get; init; }
 
     /// <summary>The IDs of the running tasks. Only the reply to <see cref="SessionCommands.End.Cancels"/> has them.</summary>
     public IReadOnlyList<string> TasksToCancel { get; init; } = [];

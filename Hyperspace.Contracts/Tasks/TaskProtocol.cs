@@ -61,6 +61,12 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether <see cref="Budget"/> is only an upper bound that is not reserved. The peer sets this for a request without a budget.</summary>
     public bool DrawsOnSession { get; init; }
 
+    /// <summary>Whether the caller chose the budget of a task that draws on its session. The peer sets it.</summary>
+    public bool HasOwnLimit { get; init; }
+
+    /// <summary>The session's <see cref="SessionView.BudgetRaises"/> when the task began. The peer sets it.</summary>
+    public int BudgetRaises { get; init; }
+
     /// <summary>The caller's ID for the conversation, or null. A step goes to the worker that has served its task type in that conversation.</summary>
     public string? ConversationId { get; init; }
 
@@ -94,7 +100,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The options for recording the run, if <see cref="IsShared"/> is true.</summary>
     public TaskSharing Sharing { get; init; } = TaskSharing.Default;
 
-    /// <summary>The audience of the task's run and its lessons, or null for the scope's. A resumed task is never shared, but keeps that audience.</summary>
+    /// <summary>The audience of the task's run and its lessons, or null for the scope's. A resumed task keeps it, even if it is not shared.</summary>
     public Audience? RunAudience => IsShared || ResumedFrom is not null ? Sharing.Audience : Scope.Private;
 
     /// <summary>Whether workers outside the task's circle also receive their step's lessons. A step can state its own choice.</summary>
@@ -120,6 +126,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>The failed or canceled task whose completed steps this task reuses, or null for a new task.</summary>
     public TaskId? ResumedFrom { get; init; }
+
+    /// <summary>The cost of the tasks that this task resumes, when it began, or null for a new task.</summary>
+    public Amount? EarlierCost { get; init; }
 
     /// <summary>The ID of the scoped token whose limit applies to all payments of the task and its subtasks, or null.</summary>
     public string? TokenId { get; init; }
@@ -230,6 +239,9 @@ public static class TaskCommands
     {
         /// <summary>Returns only tasks whose ID starts with this string.</summary>
         public string IdPrefix { get; init; } = "";
+
+        /// <summary>Whether to leave out the tasks that another task resumes.</summary>
+        public bool OmitsReplaced { get; init; }
     }
 
     /// <summary>
@@ -271,7 +283,7 @@ public sealed record TaskPlanned(string Plan);
 /// <param name="Work">The task type or tool that the step requires, "plan" for a nested plan, or "approval".</param>
 /// <param name="Worker">The tool that executes the step, or null until a worker is chosen.</param>
 /// <param name="Attempt">The number of workers tried.</param>
-/// <param name="Cost">The cost of the step, including failed attempts.</param>
+/// <param name="Cost">The cost of the step, including failed attempts and those of the tasks that its task resumes.</param>
 /// <param name="Output">The output of the step as JSON text.</param>
 /// <param name="Error">The error code and message, if the step failed.</param>
 /// <param name="Progress">The worker's latest progress message.</param>
@@ -348,7 +360,7 @@ public sealed record StepFailure(string StepId, string Error);
 /// <param name="Status">The status of the task.</param>
 /// <param name="Request">The request that started the task.</param>
 /// <param name="Budget">The maximum total cost of the task.</param>
-/// <param name="Spent">The amount spent so far.</param>
+/// <param name="Spent">The amount spent so far, without the tasks that it resumes.</param>
 /// <param name="StartedAt">The time at which the task started, in UTC.</param>
 /// <param name="EndedAt">The time at which the task ended, in UTC, or null if it is still running.</param>
 /// <param name="Output">The output as JSON text. For a task that did not complete, the partial output.</param>
@@ -369,6 +381,12 @@ public sealed record TaskView(
 {
     /// <summary>The account from which the task's steps and local workers pay.</summary>
     public SessionId Account { get; init; }
+
+    /// <summary>The amount that the task and the tasks that it resumes have spent.</summary>
+    public Amount TotalSpent => AddEarlierCost(Spent);
+
+    /// <summary>The limit of <see cref="TotalSpent"/>.</summary>
+    public Amount TotalBudget => AddEarlierCost(Budget);
 
     /// <summary>The redaction report of the recorded run, or null if its text is unchanged.</summary>
     public string? Redacted { get; init; }
@@ -392,6 +410,12 @@ public sealed record TaskView(
     /// The complete output as MCP content blocks (text, image, audio, resource, resource_link), each as JSON text. Empty if the output has no files or links.
     /// </summary>
     public IReadOnlyList<string> Blocks { get; init; } = [];
+
+    // A task can be resumed in a session with another currency, and the largest budget cannot grow.
+    private Amount AddEarlierCost(Amount own) =>
+        Request.EarlierCost is { } earlier && earlier.Currency == own.Currency
+            ? new(Math.Min(own.MicroUnits + earlier.MicroUnits, Amount.MaxMicroUnits), own.Currency)
+            : own;
 }
 
 /// <summary>A summary of a task in the task list.</summary>

@@ -71,6 +71,9 @@ internal static class TaskEvents
         public bool IsExcused { get; init; }
     }
 
+    /// <summary>A step took over its cost from the tasks that this task resumes. The worker is that of a reused result, or null.</summary>
+    public sealed record StepInherited(string StepId, Amount Cost, ToolId? Worker) : ITaskEvent;
+
     /// <summary>A step kept the call that carried its last answer in the task that this task resumes.</summary>
     public sealed record AnswerKept(string StepId, ToolId Worker, string Input, ulong? PriceMicro) : ITaskEvent;
 

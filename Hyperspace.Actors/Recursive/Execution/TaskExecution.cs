@@ -229,7 +229,10 @@ internal sealed record TaskExecution(TaskId Id)
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
         var task = TaskState.Apply(null, begun);
-        return (this with { EarlierSteps = [] }).Fund(task).Persist([begun, .. TaskResumption.CarryOver(EarlierSteps, task)]);
+
+        // A resumed task is funded after its write, because it must exist before it replaces the earlier one.
+        var next = request.ResumedFrom is null ? Fund(task) : this with { Funding = FundingPhase.Unfunded, EarlierSteps = [] };
+        return next.Persist([begun, .. TaskResumption.CarryOver(EarlierSteps, task)]);
     }
 
     /// <summary>Handles the result of reserving the task's budget.</summary>

@@ -83,9 +83,9 @@ internal static class TaskProjections
             step.Step.Id,
             GetStepStatus(state, step),
             work,
-            step.Worker,
+            step.Worker ?? step.Inherited?.Worker,
             step.Attempt - step.AnswerCalls - step.DeclinedCalls,
-            step.Cost,
+            step.Inherited is { } earlier ? step.Cost + earlier.Cost : step.Cost,
             step.Output,
             step.Error?.ToErrorText(),
             active?.Progress

@@ -13,7 +13,8 @@ internal static class TaskResumption
     public const string KeptAnswerAdvice = "The answer is kept. To send it, resume the task with a larger budget.";
 
     /// <summary>Returns the events that carry an earlier task's steps over to a task that has just begun, at no cost.</summary>
-    public static IEnumerable<ITaskEvent> CarryOver(IEnumerable<TaskStepView> earlier, TaskState task) => earlier.SelectMany(step => CarryOver(step, task));
+    public static IEnumerable<ITaskEvent> CarryOver(IEnumerable<TaskStepView> earlier, TaskState task) =>
+        earlier.SelectMany(step => Inherit(step, task).Concat(CarryOver(step, task)));
 
     /// <summary>Returns the point from which a step of an ended task can continue, or null.</summary>
     public static StepCheckpoint? FindCheckpoint(StepState step) =>
@@ -67,6 +68,14 @@ internal static class TaskResumption
     }
 
     private static bool IsOverLimit(Refusal? error) => error?.Code is ErrorCodes.BudgetExceeded or ErrorCodes.DailyLimitExceeded;
+
+    private static ITaskEvent[] Inherit(TaskStepView step, TaskState task)
+    {
+        var currency = task.Begun.Budget.Currency;
+        var cost = step.Cost.Currency == currency ? step.Cost : Amount.Zero(currency);
+        var worker = step.Status == WorkStatus.Completed ? step.Worker : null;
+        return cost.IsZero && worker is null ? [] : [new TaskEvents.StepInherited(step.Id, cost, worker)];
+    }
 
     private static ITaskEvent[] CarryOver(TaskStepView step, TaskState task)
     {

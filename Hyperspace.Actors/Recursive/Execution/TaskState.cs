@@ -38,6 +38,9 @@ internal sealed record StepState(
     /// <summary>The worker's price at the time of selection, in micro-units, or null if it is unknown.</summary>
     public ulong? PriceMicro { get; init; }
 
+    /// <inheritdoc cref="TaskEvents.StepInherited"/>
+    public TaskEvents.StepInherited? Inherited { get; init; }
+
     /// <summary>The workers that failed this step and are avoided on retries.</summary>
     public ImmutableHashSet<ToolId> FailedWorkers { get; init; } = [];
 
@@ -281,6 +284,7 @@ internal sealed record TaskState
             (_, TaskEvents.StepEnded ended) => state
                 .UpdateStep(ended.StepId, step => ApplyStepEnded(ended.IsFromBackup ? StepBackups.Promote(step, ended.At) : step, ended))
                 .ReleaseDependents(ended),
+            (_, TaskEvents.StepInherited inherited) => state.UpdateStep(inherited.StepId, step => step with { Inherited = inherited }),
             (_, TaskEvents.AnswerKept kept) => state.UpdateStep(kept.StepId, step =>
                 step with
                 {

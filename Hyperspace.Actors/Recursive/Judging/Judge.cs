@@ -197,7 +197,7 @@ internal sealed class Judge(TaskServices services)
         return new(tasks, refusal);
     }
 
-    /// <summary>Rates a task and its nested plans. A task that was deleted after its retention period is an error only if the caller named it.</summary>
+    /// <summary>Rates a task, its nested plans and its reused steps. A task that has expired is an error only if the caller named it.</summary>
     private async Task<RatedTasks> RateTaskAsync(TaskId id, TaskEvents.Rated rating, bool isNested = false)
     {
         var rated = await services.AskAsync<ActorKeys.Tasks, TaskRated>(new RateTask(id, rating), Timeout).ConfigureAwait(false);
@@ -208,9 +208,11 @@ internal sealed class Judge(TaskServices services)
         }
 
         var all = new RatedTasks([rated.Value], Refusal: null);
-        foreach (var subtask in rated.Value.Subtasks)
+        var subtasks = rated.Value.Subtasks.Select(subtask => (Task: subtask, Rating: rating with { StepId = null }));
+        var reused = rated.Value.ReusedSteps.Select(step => (Task: rated.Value.ResumedFrom!.Value, Rating: rating with { StepId = step }));
+        foreach (var part in subtasks.Concat(reused))
         {
-            var nested = await RateTaskAsync(subtask, rating with { StepId = null }, isNested: true).ConfigureAwait(false);
+            var nested = await RateTaskAsync(part.Task, part.Rating, isNested: true).ConfigureAwait(false);
             all.Tasks.AddRange(nested.Tasks);
             all = all with { Refusal = all.Refusal ?? nested.Refusal };
         }

@@ -23,6 +23,12 @@ internal sealed record TaskRated(IReadOnlyList<ToolId> Workers, IReadOnlyList<Re
 {
     /// <summary>Whether the rating came from a run to which the task does not belong.</summary>
     public bool BelongsToOtherRun { get; init; }
+
+    /// <summary>The task that the rated task resumes, or null.</summary>
+    public TaskId? ResumedFrom { get; init; }
+
+    /// <summary>The rated steps whose answers came from <see cref="ResumedFrom"/>, which therefore counts their ratings.</summary>
+    public IReadOnlyList<string> ReusedSteps { get; init; } = [];
 }
 
 /// <summary>Counts one outcome for each attempt at a step. An error is a failure, and an answer is only a use until somebody judges it.</summary>
@@ -51,7 +57,11 @@ internal static class WorkerCredit
             [.. steps.SelectMany(step => step.Outcomes).Select(attempt => attempt.Worker).Distinct()],
             [.. decided.SelectMany(step => CountStep(log, task, step, rating))],
             [.. subtasks.Select(step => TaskValidation.GetSubtaskId(task.Begun.Id, step.Step.Id, step.Attempt))]
-        );
+        )
+        {
+            ResumedFrom = task.Begun.Request.ResumedFrom,
+            ReusedSteps = [.. decided.Where(step => step is { Status: WorkStatus.Completed, Attempt: 0 }).Select(step => step.Step.Id)],
+        };
     }
 
     /// <summary>Judges the latest answers in a worker's history, except those that were rated with their task.</summary>

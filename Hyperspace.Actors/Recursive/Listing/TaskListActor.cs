@@ -290,11 +290,17 @@ internal sealed class TaskListActor : JournaledActor
 
         TaskList ReadPage()
         {
-            var before = list.Before is { } id ? rows.GetValueOrDefault(id)?.Position ?? _archive.FindPosition(id) ?? removedCursor : long.MaxValue;
-            var archived = _archive.Read(list, before).Where(row => !rows.ContainsKey(row.Task.Id) && Matches(row)).Take(list.Limit);
-            var page = recent.Where(row => row.Position < before).Concat(archived).OrderByDescending(row => row.Position).Take(list.Limit);
+            var before = list.Before is { } id ? FindPosition(id) ?? removedCursor : long.MaxValue;
+            var archived = _archive.Read(list, before).Where(row => !rows.ContainsKey(row.Task.Id) && Matches(row) && !IsOmitted(row)).Take(list.Limit);
+            var page = recent.Where(row => row.Position < before && !IsOmitted(row)).Concat(archived).OrderByDescending(row => row.Position).Take(list.Limit);
             return new([.. page.Select(row => row.Task)]);
         }
+
+        // An older successor belongs to a deleted task with the same ID.
+        bool IsOmitted(TaskRow row) =>
+            list.OmitsReplaced && row.Task.Status is WorkStatus.Failed or WorkStatus.Canceled && FindPosition(TaskIds.GetSuccessor(row.Task.Id)) > row.Position;
+
+        long? FindPosition(TaskId id) => rows.GetValueOrDefault(id)?.Position ?? _archive.FindPosition(id);
 
         bool Matches(TaskRow row) =>
             list.Scope.Includes(row.Task.Owner)

@@ -40,6 +40,15 @@ internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter lo
         }
     }
 
+    /// <summary>Forgets the cancellation of a session that is active again.</summary>
+    public void Remove(SessionId session)
+    {
+        lock (_gate)
+        {
+            _canceledAt.Remove(session);
+        }
+    }
+
     /// <summary>Returns whether a session, or the session that holds an account, was canceled recently.</summary>
     public bool Contains(SessionId session)
     {

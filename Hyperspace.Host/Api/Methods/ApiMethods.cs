@@ -27,6 +27,7 @@ internal static class ApiMethods
     public static IServiceCollection AddApiMethods(this IServiceCollection services) =>
         services
             .AddSingleton<TenantAccess>()
+            .AddSingleton<TaskResumer>()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<AgentBackend>(s, () => s.GetRequiredService<AgentService>()))
             .AddSingleton(s => ActivatorUtilities.CreateInstance<EveryRunMethods>(s, () => s.GetRequiredService<AgentAudiences>().GetWarnings()))
             .AddMethods<NodeMethods>()

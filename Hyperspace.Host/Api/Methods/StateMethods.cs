@@ -15,7 +15,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>state.*</c> and <c>guard.*</c> API methods.</summary>
-internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, IPeerDirectory directory, PeerOptions options, ActorSystem system) : IApiMethods
+internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResumer resumer, IPeerDirectory directory, PeerOptions options, ActorSystem system)
+    : IApiMethods
 {
     private const int MaxScanned = 200;
 
@@ -29,6 +30,7 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, IPeerDire
             ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(request.Limit, ct)),
             ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(await EndAsync(request, ct), readsTasks: true, ct)),
             ApiMethod.Create(async (Dto.StateCancel request, CancellationToken ct) => await ToApiAsync(await CancelAsync(request, ct), readsTasks: true, ct)),
+            ApiMethod.Create(async (Dto.StateResume request, CancellationToken ct) => await ToApiAsync(await ResumeAsync(request, ct), readsTasks: true, ct)),
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(request, ct)),
         ];
 
@@ -74,6 +76,19 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, IPeerDire
 
     private Task<SessionView> CancelAsync(Dto.StateCancel request, CancellationToken ct) =>
         actors.AskTasksAsync<SessionView>(new TaskCommands.CancelSession(new(request.SessionId), request.From), PeerTasks.MaxWait, ct);
+
+    private async Task<SessionView> ResumeAsync(Dto.StateResume request, CancellationToken ct)
+    {
+        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        var resume = new SessionCommands.Resume(session.Id, request.Budget?.ToLimit(session.Budget.Max.Currency.Code));
+        session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(resume, cancellationToken: ct);
+        if (request.Tasks)
+        {
+            await resumer.ResumeAllAsync(session, ct);
+        }
+
+        return await actors.GetStepsAsync(request.SessionId, request.From, ct);
+    }
 
     private async Task<Dto.GuardVerdict> CheckAsync(Dto.GuardCheck request, CancellationToken ct)
     {

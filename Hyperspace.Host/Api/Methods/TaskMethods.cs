@@ -26,6 +26,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class TaskMethods(
     PeerActors actors,
     PeerTasks peerTasks,
+    TaskResumer resumer,
     ActorSystem system,
     IPeerDirectory directory,
     AgentService agents,
@@ -70,8 +71,8 @@ internal sealed class TaskMethods(
             Status: FormatStatus(task.Status),
             Output: ParseJson(task.Output),
             Error: task.Error,
-            Budget: task.Budget.ToDecimal(),
-            Spent: task.Spent.ToDecimal(),
+            Budget: task.TotalBudget.ToDecimal(),
+            Spent: task.TotalSpent.ToDecimal(),
             StartedAt: task.StartedAt,
             EndedAt: task.EndedAt,
             Steps: ApiResults.MapAll(task.Steps, step => ToStepResult(step, task)),
@@ -177,7 +178,7 @@ internal sealed class TaskMethods(
     {
         TaskId? before = request.Before is { } id ? new TaskId(id) : null;
         WorkStatus? status = request.Status is null ? null : Enum.GetValues<WorkStatus>().First(known => FormatStatus(known) == request.Status);
-        var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status);
+        var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status) { OmitsReplaced = !request.IncludeReplaced };
         var listed = await actors.AskTasksAsync<TaskList>(list, cancellationToken: cancellationToken);
         var tasks = listed.Tasks.Select(t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt));
         if (status != WorkStatus.Failed)
@@ -265,12 +266,11 @@ internal sealed class TaskMethods(
             request = request with { SessionId = handler };
         }
 
-        string? currency = null;
+        SessionView? session = null;
         if (request.SessionId is { } id)
         {
             var get = new SessionCommands.Get(new(id), SessionCommands.NoSteps);
-            var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerTasks.MaxWait, cancellationToken);
-            currency = session.Budget.Max.Currency.Code;
+            session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerTasks.MaxWait, cancellationToken);
             if (request.ExpectedTasks is { } total && !session.Id.IsAccount())
             {
                 var sessions = await actors.GetAsync<ActorKeys.Sessions>(cancellationToken);
@@ -286,7 +286,7 @@ internal sealed class TaskMethods(
             request.TaskType,
             GetPlan(request) is { } plan ? JsonSerializer.Serialize(plan, ApiJson.Options) : null,
             ToSessionId(request.SessionId),
-            request.Budget?.ToLimit(currency),
+            request.Budget?.ToLimit(session?.Budget.Max.Currency.Code),
             timeout
         )
         {
@@ -316,12 +316,17 @@ internal sealed class TaskMethods(
             task = await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
         }
 
+        if (request.IdempotencyKey is not null)
+        {
+            task = await resumer.RepeatAsync(task, taskRequest, session, cancellationToken);
+        }
+
         if (request.Wait)
         {
             task = await WaitInHandlerAsync(request, task, client, cancellationToken);
         }
 
-        return ToApi(task);
+        return ToApi(await resumer.UpdateEarlierCostAsync(task, cancellationToken));
     }
 
     // A task in the handler's own session frees the slot by itself.
@@ -354,6 +359,7 @@ internal sealed class TaskMethods(
         }
 
         task = await RunningTaskCost.UpdateAsync(actors, task, cancellationToken);
+        task = await resumer.UpdateEarlierCostAsync(task, cancellationToken);
         Dto.StepCounts? progress = null;
         if (request.ProgressOnly)
         {
@@ -384,107 +390,13 @@ internal sealed class TaskMethods(
 
     private async Task<Dto.TaskResult> ResumeAsync(Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var task = await FindLatestAsync(new TaskId(request.TaskId), cancellationToken);
-        if (task.Id.Value == request.TaskId || task.Status is WorkStatus.Failed or WorkStatus.Canceled)
-        {
-            task = await StartSuccessorAsync(task, request, cancellationToken);
-        }
-
+        var task = await resumer.ResumeAsync(request, cancellationToken);
         if (request.Wait)
         {
             task = await WaitAsync(task, client, cancellationToken);
         }
 
-        return ToApi(task);
-    }
-
-    private async Task<TaskView> StartSuccessorAsync(TaskView earlier, Dto.RecursiveResume request, CancellationToken cancellationToken)
-    {
-        if (ValidateResume(earlier) is { } refusal)
-        {
-            throw JsonRpcException.FromRefusal(refusal);
-        }
-
-        var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
-        var budget = request.Budget?.ToLimit(earlier.Budget.Currency.Code) ?? earlier.Budget - earlier.Spent;
-        SessionView? session = null;
-        if (sessionId is { } payer)
-        {
-            session = await actors.GetSessionAsync(payer.Value, cancellationToken);
-        }
-
-        if (session is { Status: SessionStatus.Ended })
-        {
-            var message = $"Session '{session.Id}' has ended, so nothing was resumed. Begin a new session, and pass its ID as 'sessionId'.";
-            throw JsonRpcException.FromRefusal(new(ErrorCodes.SessionEnded, message));
-        }
-
-        if (request.Budget is null && session?.Budget.Remaining is { } left && left.Currency == budget.Currency && left < budget)
-        {
-            budget = left;
-        }
-
-        var taskRequest = earlier.Request with
-        {
-            SessionId = sessionId,
-            Budget = request.Budget is null && earlier.Request.DrawsOnSession ? null : budget,
-            Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
-            HasDeadline = request.TimeoutMs is not null || earlier.Request.HasDeadline,
-            DrawsOnSession = false,
-            Context = null,
-            RepeatKey = null,
-            Traceparent = TraceContext.Current,
-            ResumedFrom = earlier.Id,
-            HandlerSessionId = ToSessionId(request.HandlerSessionId),
-
-            // A budget that a token chose stays within its limit. The owner lifts the limit only by naming a budget.
-            TokenId = RequestScope.Caller.IsOwner && request.Budget is not null ? null : earlier.Request.TokenId,
-
-            // The run would lack the reused steps, and their outputs may come from private files.
-            IsShared = false,
-            Sharing = earlier.Request.Sharing with { Audience = earlier.Request.RunAudience },
-        };
-        var run = new TaskCommands.Run(TaskIds.GetSuccessor(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
-        return await actors.AskTasksAsync<TaskView>(run, BeginTimeout, cancellationToken);
-    }
-
-    // Follows the chain of resumed tasks to its end.
-    private async Task<TaskView> FindLatestAsync(TaskId id, CancellationToken cancellationToken)
-    {
-        var latest = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(id), cancellationToken: cancellationToken);
-        while (true)
-        {
-            try
-            {
-                var get = new TaskCommands.Get(TaskIds.GetSuccessor(latest.Id));
-                latest = await actors.AskTasksAsync<TaskView>(get, cancellationToken: cancellationToken);
-            }
-            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
-            {
-                return latest;
-            }
-        }
-    }
-
-    private static Refusal? ValidateResume(TaskView task)
-    {
-        if (task.Steps.FirstOrDefault(step => step.IsDenied) is { } denied)
-        {
-            return new Refusal(
-                ErrorCodes.OperationDenied,
-                $"Task {task.Id} cannot be resumed, because the approval in step '{denied.Id}' was denied. Start a new task."
-            );
-        }
-
-        if (task.Status is not (WorkStatus.Failed or WorkStatus.Canceled))
-        {
-            return new Refusal(
-                ErrorCodes.Conflict,
-                $"Only a failed or canceled task can be resumed. The status of task {task.Id} is {FormatStatus(task.Status)}."
-            );
-        }
-
-        return null;
+        return ToApi(await resumer.UpdateEarlierCostAsync(task, cancellationToken));
     }
 
     private async Task<TaskView> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)

@@ -55,7 +55,7 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             RequireTools(tools, GetTools(request));
         }
 
-        if (RequestScope.Caller.ProviderId is { } provider && request is not (Dto.StateEnd or Dto.StateCancel))
+        if (RequestScope.Caller.ProviderId is { } provider && request is not (Dto.StateEnd or Dto.StateCancel or Dto.StateResume))
         {
             var lent = await actors.AskAsync<ActorKeys.Workers, LentSessions>(new WorkerCommands.ListSessions(provider), cancellationToken: cancellationToken);
             RequestScope.Replace(actors.Scope with { LentSessions = lent.Ids });

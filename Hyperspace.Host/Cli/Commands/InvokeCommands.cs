@@ -74,6 +74,10 @@ internal static class InvokeCommands
             new ApiCommand<StateCancel>("cancel", "End a session, and stop its tasks and calls.")
                 .Option(r => r.From, help: FromHelp, initial: LastSteps)
                 .Shows(PrintSession),
+            new ApiCommand<StateResume>("resume", "Reopen a session, and finish its failed and canceled tasks.")
+                .Option(r => r.Budget, help: "The new total budget, including the amount spent (default: the current budget).")
+                .Option(r => r.From, help: FromHelp, initial: LastSteps)
+                .Runs(async (cli, r) => await cli.PrintAsync(await SessionResumer.RunAsync(cli, r), PrintSession)),
         };
 
     private static async Task DiscoverAsync(CommandContext cli, ToolDiscover request)

@@ -15,7 +15,9 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and runs tasks on their behalf.</summary>
 internal static class TaskCommand
 {
-    private const int InputRequiredExitCode = 3;
+    /// <summary>The exit code of a command whose work waits for an answer.</summary>
+    public const int InputRequiredExitCode = 3;
+
     private const int MaxNamedFailures = 10;
     private const int MaxOutputLines = 12;
 
@@ -39,7 +41,9 @@ internal static class TaskCommand
                 .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: draw on the budget of --session, or else 0).")
                 .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, such as 90s or 3d (default: none while it advances).", ToMilliseconds)
-                .With(r => r.SessionId, r => r.Audience, r => r.Reward, r => r.ConversationId, r => r.Worker)
+                .With(r => r.SessionId, r => r.Audience, r => r.Reward, r => r.ConversationId)
+                .Option(r => r.Worker, help: "The only worker that may receive the task: a name such as task.invoices, MEMBER/NAME, or a tool ID.")
+                .Option(r => r.IdempotencyKey, help: "A key that makes the command safe to repeat. With a larger budget, a repeat resumes a failed task.")
                 .Option(r => r.ShareLessons, help: "Send the task type's lessons to any worker. A stranger can keep them.")
                 .Option(r => r.Metadata, help: "A JSON object that describes the task to its worker.", parse: Values.Object)
                 .Runs(
@@ -89,6 +93,7 @@ internal static class TaskCommand
             cli.ExitCode = task.Status switch
             {
                 "failed" => 1,
+                "canceled" when request is RecursiveRun => 1,
                 "input-required" => InputRequiredExitCode,
                 _ => 0,
             };
@@ -102,7 +107,8 @@ internal static class TaskCommand
     /// <summary>Sends a request, and can wait for its task. Ctrl-C cancels a task that the command has started or continued, and waits for.</summary>
     private static async Task<TaskResult> RequestAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
     {
-        var ownsTask = waits && request is not RecursiveGet;
+        // A task with a key continues, so that a repeat of the command finds it.
+        var ownsTask = waits && request is not (RecursiveGet or RecursiveRun { IdempotencyKey: not null });
         request = await cli.ResolveAsync(request);
         cli.OutcomeIfCanceled = "The task may be running and spending its budget. Check 'hyperspace task list'.";
         TaskResult task;

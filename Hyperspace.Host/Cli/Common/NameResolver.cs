@@ -34,6 +34,7 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
                 LearningFollow { Publisher: { } peer } r => r with { Publisher = await FindPeerAsync(peer) },
                 ReputationExplain r => r with { PeerId = await FindPeerAsync(r.PeerId) },
                 ReputationRate { PeerId: { } peer } r => r with { PeerId = await FindPeerAsync(peer) },
+                RecursiveRun { Worker: { } worker } r => r with { Worker = await FindToolAsync(worker) },
                 RecursiveGet r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveAnswer r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveResume r => r with { TaskId = await FindTaskAsync(r.TaskId) },
@@ -145,7 +146,7 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
         }
 
         List<string> all = [];
-        while (await api.CallAsync(new RecursiveList(Before: all.LastOrDefault(), Limit: PageSize), cancellationToken) is [_, ..] page)
+        while (await api.CallAsync(new RecursiveList(Before: all.LastOrDefault(), Limit: PageSize, IncludeReplaced: true), cancellationToken) is [_, ..] page)
         {
             all.AddRange(page.Select(task => task.TaskId));
         }

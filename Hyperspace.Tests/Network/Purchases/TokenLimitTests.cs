@@ -55,6 +55,23 @@ public sealed class TokenLimitTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Larger_session_budget_does_not_lift_the_limit()
+    {
+        await StartAsync(Trading.Price);
+        var run = new RecursiveRun(Empty, Plan: new([new("count", Tool: ToolId, Input: Empty)]), SessionId: _session);
+        await CallAsync(run);
+        var failed = await CallAsync(run);
+
+        await CallAsync(new StateResume(_session, 2m));
+        await Network.PollAsync(() => CallAsync(new StateGet(_session)), session => session.RunningTasks == 0);
+        await _buyer.CallAsync(new StateResume(_session, 3m));
+        var session = await Network.PollAsync(() => CallAsync(new StateGet(_session)), session => session.RunningTasks == 0);
+
+        Assert.Equal(("failed", 1, Trading.Price), (failed.Status, session.Tasks.Failed, await GetPaidAsync()));
+        Assert.Equal(4, (await _buyer.CallAsync(new RecursiveList(_session, IncludeReplaced: true))).Count);
+    }
+
+    [Fact]
     public async Task Token_cannot_pay_from_or_read_the_handle_of_another_token()
     {
         await StartAsync(1);

@@ -49,7 +49,7 @@ public sealed class JobTests : VirtualTimeTest
         await Caller.RestartAsync();
         var resumed = await CallAsync("recursive.resume", new { taskId = (string?)failed["taskId"] });
         Assert.Null((string?)resumed["error"]);
-        Assert.Equal((800_000, 0.03m), ((int)resumed["output"]!, (decimal)resumed["spent"]!));
+        Assert.Equal((800_000, 0.12m), ((int)resumed["output"]!, (decimal)resumed["spent"]!));
         Assert.Equal((1, 12, 1), (split.Tasks.Count, item.Tasks.Count, merge.Tasks.Count));
         Assert.All(item.Tasks, task => Assert.Equal(task["data"]!.ToJsonString(), (string?)task["task"]));
     }

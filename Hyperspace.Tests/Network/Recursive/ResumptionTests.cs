@@ -33,7 +33,7 @@ public sealed class ResumptionTests : MarketTest
         _isBroken = false;
         var resumed = await Caller.CallAsync(new RecursiveResume(failed.TaskId));
 
-        Assert.Equal((Booked, peer == 0 ? 0 : Price), (resumed.GetOutput<string>(), resumed.Spent));
+        Assert.Equal((Booked, failed.Spent + (peer == 0 ? 0 : Price)), (resumed.GetOutput<string>(), resumed.Spent));
         Assert.Equal((5, 0), (worker.Tasks.Count, cheaper.Tasks.Count));
     }
 
@@ -56,7 +56,7 @@ public sealed class ResumptionTests : MarketTest
         Assert.Matches("The answer is kept", (await Caller.CallAsync(new RecursiveResume(failed.TaskId, rich, Price / 2))).Error);
         var resumed = await Caller.CallAsync(new RecursiveResume(failed.TaskId, rich, Price));
 
-        Assert.Equal((Booked, Price, 3), (resumed.GetOutput<string>(), resumed.Spent, worker.Tasks.Count));
+        Assert.Equal((Booked, 3 * Price, 3), (resumed.GetOutput<string>(), resumed.Spent, worker.Tasks.Count));
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class ResumptionTests : MarketTest
         await Caller.CallAsync(new StateCancel(Session));
 
         var resumed = await Caller.CallAsync(new RecursiveResume(asking.TaskId, (await Caller.CallAsync(new StateBegin(1))).Id));
-        Assert.Equal(("Question 2?", 0, 2), (Assert.Single(resumed.Questions).Text, resumed.Spent, worker.Tasks.Count));
+        Assert.Equal(("Question 2?", asking.Spent, 2), (Assert.Single(resumed.Questions).Text, resumed.Spent, worker.Tasks.Count));
         await Caller.CallAsync(new RecursiveGet(resumed.TaskId));
 
         Assert.Equal(Booked, (await AnswerAsync(resumed, "May")).GetOutput<string>());

@@ -556,6 +556,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new SelfImprovingRecordTrajectory(Acme, [new("refund")], 1, ToJson(Order), SessionId: ids.Session),
             new StateEnd(ids.Session),
             new StateCancel(ids.Session),
+            new StateResume(ids.Session, 2),
             new StateEnd($"ses_{ids.Task}"),
             new ToolCancel(ids.Session, Key),
             new ToolDrain(Key),

@@ -92,9 +92,9 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             )
         );
         var done = await CallAsync("recursive.resume", new { taskId, sessionId });
-        Assert.Equal(("x++ printed", Price), (Text(done["output"]), Spent(done)));
+        Assert.Equal(("x++ printed", 3 * Price), (Text(done["output"]), Spent(done)));
         var unfunded = await CallAsync("recursive.get", new { taskId = Text(done["resumedFrom"]) });
-        Assert.Equal((taskId, 0m), (Text(unfunded["resumedFrom"]), Spent(unfunded)));
+        Assert.Equal((taskId, 2 * Price), (Text(unfunded["resumedFrom"]), Spent(unfunded)));
         await AssertExpenseAsync(before + (3 * Price));
         Assert.Equal(Text(done["taskId"]), Text((await CallAsync("recursive.resume", new { taskId }))["taskId"]));
         Assert.Equal((2, 2), (writer.Tasks.Count, printer.Tasks.Count));

@@ -44,6 +44,8 @@ public class SessionJournalTests
         ["session-resized:1"] = new SessionEvents.Resized("r-1", Micro(3000)),
         ["session-committed:1"] = new SessionEvents.Committed("r-1", Full),
         ["session-task-refused:1"] = new SessionEvents.TaskRefused(Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
+        ["session-task-replaced:1"] = new SessionEvents.TaskReplaced("t", 1, "c", Start),
+        ["session-resumed:1"] = new SessionEvents.Resumed(Micro(3000)),
         ["session-refund-claimed:1"] = new SessionEvents.RefundClaimed("k"),
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
         ["session-released:1"] = new SessionEvents.Released("r-1", Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
@@ -64,6 +66,8 @@ public class SessionJournalTests
     )]
     [InlineData("session-released:1", "0a03722d3112290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
     [InlineData("session-task-refused:1", "0a290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
+    [InlineData("session-task-replaced:1", "0a01741101000000000000001a0163208081dcb5b9b592ef08")]
+    [InlineData("session-resumed:1", "0a0908b817120455534443")]
     [InlineData("session-resized:1", "0a03722d31120908b817120455534443")]
     [InlineData("session-account:1", "0a0174121873657373696f6e2d726566756e642d636c61696d65643a311a030a016b")]
     [InlineData("session-refund-claimed:1", "0a016b")]

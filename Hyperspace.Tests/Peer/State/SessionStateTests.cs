@@ -99,7 +99,7 @@ public class SessionStateTests
     {
         var session = Begun(100);
         Assert.Equal(default, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(100), "{}")));
-        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(101), "{}")).Refusal?.Code);
+        Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(99), "{}")).Refusal?.Code);
         Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "other", Micro(100), "{}")).Refusal?.Code);
         Assert.Equal(ErrorCodes.Conflict, session.Execute(new SessionCommands.Begin(Id, "agent", Micro(100), null)).Refusal?.Code);
     }

@@ -18,6 +18,7 @@ import {
   type StateCancelParams,
   type StateEndParams,
   type StateGetParams,
+  type StateResumeParams,
   type StreamResult,
   type Tool,
   type ToolDiscoverParams,
@@ -63,7 +64,7 @@ export interface HyperspaceOptions extends PeerOptions {
 export type ToolCallOptions = Partial<Omit<ToolInvokeParams, 'toolId' | 'params'>> & CallOptions
 
 /** Session methods. A session groups an agent's calls under one budget. */
-export interface StateApi extends Omit<Api['state'], 'begin' | 'cancel' | 'end' | 'get'> {
+export interface StateApi extends Omit<Api['state'], 'begin' | 'cancel' | 'end' | 'get' | 'resume'> {
   /** Starts a session with a budget. The returned trace and budget stay up to date. `await using` ends the session. */
   begin(params: StateBeginParams, options?: CallOptions): Promise<LiveSession>
   /** Ends a session, and cancels its tasks and waiting calls. Work that has started stays paid. This method is idempotent. */
@@ -73,6 +74,8 @@ export interface StateApi extends Omit<Api['state'], 'begin' | 'cancel' | 'end' 
   end(params: StateEndParams, options?: CallOptions): Promise<LiveSession>
   /** Returns a session and its trace. With `from`, the result is a snapshot that later calls do not update. */
   get(sessionId: string | StateGetParams, options?: CallOptions): Promise<LiveSession>
+  /** Reopens a session, sets its total budget, and resumes its failed and canceled tasks. It returns before they finish. */
+  resume(session: string | StateResumeParams, options?: CallOptions): Promise<LiveSession>
 }
 
 /** Methods to discover, call and offer tools. */
@@ -249,8 +252,8 @@ export class Hyperspace implements AsyncDisposable {
     return api as unknown as Api
   }
 
-  #state(): Pick<StateApi, 'begin' | 'cancel' | 'end' | 'get'> {
-    const track = async (method: 'state.begin' | 'state.cancel' | 'state.end' | 'state.get', params: object, options?: CallOptions) => {
+  #state(): Pick<StateApi, 'begin' | 'cancel' | 'end' | 'get' | 'resume'> {
+    const track = async (method: 'state.begin' | 'state.cancel' | 'state.end' | 'state.get' | 'state.resume', params: object, options?: CallOptions) => {
       const session = (await this.#connection.call(method, params, options)) as Session
       return (params as StateGetParams | undefined)?.from ? this.#sessions.disposable(session) : this.#sessions.hold(session)
     }
@@ -259,6 +262,7 @@ export class Hyperspace implements AsyncDisposable {
       end: (session: string | StateEndParams, more?: object, options?: CallOptions) =>
         typeof session === 'string' ? track('state.end', { sessionId: session, ...more }, options) : track('state.end', session, more),
       cancel: (session, options) => track('state.cancel', typeof session === 'string' ? { sessionId: session } : session, options),
+      resume: (session, options) => track('state.resume', typeof session === 'string' ? { sessionId: session } : session, options),
       get: (session, options) => track('state.get', typeof session === 'string' ? { sessionId: session } : session, options),
     }
   }

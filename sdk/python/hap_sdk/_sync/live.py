@@ -72,6 +72,10 @@ class LiveSession(api.Session, Live):
         """End the session, and stop its tasks and calls. This method is idempotent."""
         return self._caller.call("state.cancel", {"sessionId": self.id}, LiveSession)
 
+    def resume(self, budget: Optional[api.Amount] = None, *, tasks: bool = True) -> LiveSession:
+        """Reopen the session, set its total budget, and resume its failed and canceled tasks. Returns before they finish."""
+        return self._caller.call("state.resume", {"sessionId": self.id, "budget": budget, "tasks": tasks}, LiveSession)
+
     def __enter__(self) -> LiveSession:
         self._blocks.append(self._awaits_block)
         self._awaits_block = False
