@@ -136,6 +136,7 @@ internal static class CommandExamples
         "session get SESSION_ID",
         "session end SESSION_ID",
         "session cancel SESSION_ID",
+        "session resume SESSION_ID --budget 10",
         "fetch https://api.example.com/report --max-price 0.05",
         "income --by day",
         "income --spending --by seller --since 2026-12-01 --until 2026-12-31",
