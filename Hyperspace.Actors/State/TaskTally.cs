@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
@@ -10,9 +9,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>The totals of a session's finished tasks. Their size does not depend on the number of tasks.</summary>
-internal sealed partial record TaskTally
+internal sealed record TaskTally
 {
-    private const string Varies = "…";
     private const string OtherReasons = "Other reasons.";
 
     public static TaskTally Empty { get; } = new();
@@ -32,7 +30,7 @@ internal sealed partial record TaskTally
     public static TaskTally FromGroups(IEnumerable<FailureGroup> groups) => groups.Aggregate(Empty, (tally, group) => tally.Put(group));
 
     /// <summary>Returns a hash of the pattern of a task's error, or null if the task was canceled.</summary>
-    public static long? HashReason(TraceStep task) => task.Error == TraceStep.TaskCanceled ? null : Hash(GetPattern(GetReason(task)));
+    public static long? HashReason(TraceStep task) => task.Error == TraceStep.TaskCanceled ? null : Hash(FailurePatterns.Get(GetReason(task)));
 
     /// <summary>Returns the totals with the cost of a task that does not count.</summary>
     public TaskTally AddCost(TraceStep task) => this with { CostMicro = CostMicro + task.Cost.MicroUnits };
@@ -66,7 +64,7 @@ internal sealed partial record TaskTally
     /// <summary>Returns the totals without the error of a failed task. A group that other tasks share has no value that is only this task's.</summary>
     public TaskTally EraseReason(TraceStep task)
     {
-        var pattern = GetPattern(ToGroup(task).Reason);
+        var pattern = FailurePatterns.Get(ToGroup(task).Reason);
         if (Failures.GetValueOrDefault(pattern) is not { } group)
         {
             return this;
@@ -80,24 +78,13 @@ internal sealed partial record TaskTally
 
     private static string GetReason(TraceStep task) => Truncation.ToLength(ErrorText.ToToolsWords(task.Error ?? ""), SessionLimits.MaxFailureReasonLength);
 
-    private static string GetPattern(string reason) => Values().Replace(reason, Varies);
-
-    private static FailureGroup Merge(FailureGroup known, FailureGroup added)
-    {
-        // Reasons with one pattern have the same number of values.
-        var others = new Queue<string>(Values().Matches(added.Reason).Select(value => value.Value));
-        var reason = Values().Replace(known.Reason, value => others.TryDequeue(out var other) && other == value.Value ? other : Varies);
-        return new(reason, known.Count + added.Count, WorkerLists.Union([known.Workers, added.Workers]));
-    }
-
-    // Quoted text, a word with a digit other than an HTTP status, or a value that has been replaced.
-    [GeneratedRegex("""(?<!\w)'[^']*'|"[^"]*"|(?<![\w-]|HTTP |status )[\w-]*\d[\w-]*(\.\d+)*|…""")]
-    private static partial Regex Values();
+    private static FailureGroup Merge(FailureGroup known, FailureGroup added) =>
+        new(FailurePatterns.Merge(known.Reason, added.Reason), known.Count + added.Count, WorkerLists.Union([known.Workers, added.Workers]));
 
     private FailureGroup ToGroup(TraceStep task)
     {
         var reason = GetReason(task);
-        var hasRoom = Failures.Count < SessionLimits.MaxFailureGroups || Failures.ContainsKey(GetPattern(reason));
+        var hasRoom = Failures.Count < SessionLimits.MaxFailureGroups || Failures.ContainsKey(FailurePatterns.Get(reason));
         return hasRoom ? new(reason, 1, task.Workers) : new(ErrorText.Format(ErrorText.GetKnownCode(reason), OtherReasons), 1, Workers: "");
     }
 
@@ -110,7 +97,7 @@ internal sealed partial record TaskTally
     // Errors that differ only in their values, such as an item's number, share a group.
     private TaskTally Put(FailureGroup added)
     {
-        var pattern = GetPattern(added.Reason);
+        var pattern = FailurePatterns.Get(added.Reason);
         return this with { Failures = Failures.SetItem(pattern, Failures.TryGetValue(pattern, out var known) ? Merge(known, added) : added) };
     }
 }

@@ -206,7 +206,8 @@ public sealed record PlaybookStatus(
 /// <param name="Unread">The number of corrected or failed runs that await a reflection.</param>
 /// <param name="Skipped">The number of corrections that expired unread.</param>
 /// <param name="Tokens">The tokens that reflection has spent on this UTC day.</param>
-public sealed record PlaybookProgress(string Summary, long Rated, long Unread, long Skipped, long Tokens);
+/// <param name="IsDue">Whether the peer's reflection model is about to read the unread runs.</param>
+public sealed record PlaybookProgress(string Summary, long Rated, long Unread, long Skipped, long Tokens, bool IsDue = false);
 
 /// <summary>A number of rated conversations. Each counts with its first rated run.</summary>
 /// <param name="Rated">The number of all.</param>

@@ -60,6 +60,9 @@ public static class ReflectionCommands
         /// <summary>The ID of a person's job that pays for the model and waits for its lessons, or null for an adapter.</summary>
         public string? Job { get; init; }
 
+        /// <summary>The system prompt with which the job's tasks were answered, or null.</summary>
+        public string? JobPrompt { get; init; }
+
         /// <summary>Whether the job's wait after failed reflections ends.</summary>
         public bool IsRetry { get; init; }
     }

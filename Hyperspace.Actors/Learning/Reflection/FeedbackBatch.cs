@@ -25,12 +25,13 @@ internal sealed class FeedbackBatch
     /// <param name="others">The other runs that the model may see, newest first.</param>
     /// <param name="lessons">The playbook's lessons, newest first.</param>
     /// <param name="maxTokens">The prompt's maximum size.</param>
-    public FeedbackBatch(IReadOnlyList<RatedRun> due, IReadOnlyList<RatedRun> others, IReadOnlyList<KnownLesson> lessons, int maxTokens)
+    /// <param name="jobPrompt">The system prompt of a job, whose tasks record none, or null.</param>
+    public FeedbackBatch(IReadOnlyList<RatedRun> due, IReadOnlyList<RatedRun> others, IReadOnlyList<KnownLesson> lessons, int maxTokens, string? jobPrompt = null)
     {
         First = due[0].Logged;
         var latest = due.Concat(others).OrderByDescending(run => run.Logged.Number).Take(PromptWitnesses).ToList();
         var current = RatedRun.GetCommonPrompt(latest);
-        var agent = FeedbackPrompts.DescribeAgent(string.Concat(current), latest.SelectMany(run => run.Content.Agent.Tools), maxTokens / 4);
+        var agent = FeedbackPrompts.DescribeAgent(jobPrompt ?? string.Concat(current), latest.SelectMany(run => run.Content.Agent.Tools), maxTokens / 4);
         var space = maxTokens - FeedbackPrompts.InstructionTokens - FeedbackPrompts.Measure(agent);
         var lines = new Dictionary<RatedRun, JsonObject>();
 

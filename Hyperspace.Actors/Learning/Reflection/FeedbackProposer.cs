@@ -244,7 +244,7 @@ internal sealed class FeedbackProposer(
         }
 
         var others = unread is null ? [] : LoadOthers(due, unread, model);
-        var batch = new FeedbackBatch(loaded, [.. others.OrderByDescending(run => run.Logged.Number)], lessons, retries.MaxPromptTokens);
+        var batch = new FeedbackBatch(loaded, [.. others.OrderByDescending(run => run.Logged.Number)], lessons, retries.MaxPromptTokens, model.JobPrompt);
         return new Request(new(batch), NowMs, batch.Runs.Count(loaded.Contains));
     }
 

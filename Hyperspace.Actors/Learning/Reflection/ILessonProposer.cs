@@ -52,6 +52,9 @@ internal sealed record ReflectingModel(IChatModel? Configured, string? Name = nu
     /// <inheritdoc cref="ReflectionCommands.Begin.Job"/>
     public string? Job { get; init; }
 
+    /// <inheritdoc cref="ReflectionCommands.Begin.JobPrompt"/>
+    public string? JobPrompt { get; init; }
+
     /// <summary>Returns whether the model may read a run. An adapter's model receives only the runs that it has already seen.</summary>
     public bool MayRead(LoggedRun run)
     {

@@ -204,7 +204,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         var model = new ReflectingModel(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope };
         if (begin.Job is not null)
         {
-            return await LendToJobAsync(model with { Job = begin.Job }, begin.IsRetry).ConfigureAwait(false);
+            return await LendToJobAsync(model with { Job = begin.Job, JobPrompt = begin.JobPrompt }, begin.IsRetry).ConfigureAwait(false);
         }
 
         var begun = await BeginAsync(model with { IsBackground = begin.IsBackground }, begin.Scope).ConfigureAwait(false);

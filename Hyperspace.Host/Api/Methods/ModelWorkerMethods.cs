@@ -37,7 +37,7 @@ internal sealed class ModelWorkerMethods(
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create<Dto.RecursiveServeModel, Dto.ServedModel>(ServeAsync),
-            ApiMethod.Create((Dto.LearningReflect request, CancellationToken ct) => ReflectAsync(request, ct)),
+            ApiMethod.Create((Dto.LearningReadCorrections request, CancellationToken ct) => ReflectAsync(request, ct)),
         ];
 
     private async Task<Dto.ServedModel> ServeAsync(Dto.RecursiveServeModel request, INotificationSink? client, CancellationToken cancellationToken)
@@ -68,13 +68,14 @@ internal sealed class ModelWorkerMethods(
         return new(worker.ToolId.Value, model.Name, model.Url?.ToString());
     }
 
-    private async Task<Dto.ReflectionStep> ReflectAsync(Dto.LearningReflect request, CancellationToken cancellationToken)
+    private async Task<Dto.ReflectionStep> ReflectAsync(Dto.LearningReadCorrections request, CancellationToken cancellationToken)
     {
         using var model = await FindAsync(request.Model, cancellationToken);
         var begin = new ReflectionCommands.Begin(request.TaskType, model.Name)
         {
             Scope = backend.Scope,
             Job = request.SessionId,
+            JobPrompt = request.Prompt,
             IsRetry = request.Retry,
         };
         var begun = await backend.BeginReflectionAsync(begin, cancellationToken);

@@ -63,7 +63,7 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
     }
 
     private static Dto.PlaybookProgress ToApi(LearningProgress progress) =>
-        new(progress.Describe(), progress.Rated, progress.Unread, progress.Skipped, progress.Tokens);
+        new(progress.Describe(), progress.Rated, progress.Unread, progress.Skipped, progress.Tokens, progress is { Unread: > 0, HasModel: true, Remedy: "" });
 
     private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, Math.Round(sample.Successes, 3));
 

@@ -43,7 +43,8 @@ internal sealed class BatchJournal : IDisposable
 
         try
         {
-            _file = PrivateFiles.Open(path, FileMode.OpenOrCreate);
+            PrivateFiles.Touch(path);
+            _file = new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

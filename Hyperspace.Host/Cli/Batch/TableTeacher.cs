@@ -49,7 +49,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
     }
 
     /// <summary>Waits until the corrections are read, and reports the new lessons. Without a model of the command, the peer finds its own.</summary>
-    public async Task LearnAsync(LearningReflect? request, Func<Task> rateAsync)
+    public async Task LearnAsync(LearningReadCorrections? request, Func<Task> rateAsync)
     {
         var known = (await ListLessonsAsync()).Select(lesson => lesson.Id).ToHashSet();
         await rateAsync();
@@ -143,7 +143,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
         }
     }
 
-    private async Task ReflectAsync(LearningReflect request)
+    private async Task ReflectAsync(LearningReadCorrections request)
     {
         var unread = long.MaxValue;
         for (var idle = 0; idle < MaxIdleRequests; )
