@@ -3,6 +3,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Actors.Tools.Schemas;
