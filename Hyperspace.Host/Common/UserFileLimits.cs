@@ -1,9 +1,9 @@
 namespace Hyperspace.Host.Common;
 
 /// <summary>Limits of the files that commands read.</summary>
-internal static class FileLimits
+internal static class UserFileLimits
 {
-    /// <summary>The maximum size of a plan, a schema, a chains file or a dotenv file.</summary>
+    /// <summary>The maximum size of a plan, a schema, a chains file, a dotenv file or a cluster's keys.</summary>
     public const int MaxJsonBytes = 16 << 20;
 
     /// <summary>The maximum size of an MCP client's configuration, in which some clients also store their history.</summary>
