@@ -15,8 +15,11 @@ public sealed record UsageEstimate(long Input, long? OutputLimit, long Answers =
     /// <summary>Whether the provider runs tools, whose results become further input.</summary>
     public bool HasHostedTools { get; init; }
 
+    /// <summary>The output tokens that a limit must cover besides the input.</summary>
+    internal long ExpectedOutput { get; init; }
+
     /// <summary>The usage that a limit must cover. It leaves out one answer, so that the last of a limit can be spent.</summary>
-    internal TokenUsage Required => IgnoresCancellation ? Held : new(Input, CachedInput: 0, Math.Max(0, Answers - 1) * HeldPerAnswer);
+    internal TokenUsage Required => IgnoresCancellation ? Held : new(Input, CachedInput: 0, ExpectedOutput + (Math.Max(0, Answers - 1) * HeldPerAnswer));
 
     /// <summary>The usage that is held while the request runs.</summary>
     internal TokenUsage Held => new(Input + ToolInput, CachedInput: 0, Answers * HeldPerAnswer);

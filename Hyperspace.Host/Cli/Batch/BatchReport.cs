@@ -130,7 +130,7 @@ internal sealed class BatchReport(string results, string taskType)
 
     private string DescribeCost()
     {
-        var unlisted = UnlistedCost > 0 ? $", {UnlistedCost} for changed, removed or running rows" : "";
-        return $"Cost in USDC: {Cost} for the rows{unlisted} and {ReflectionCost} for reflection, of a budget of {Budget}.";
+        var unlisted = UnlistedCost > 0 ? $", {UnlistedCost:0.######} for changed or removed rows" : "";
+        return $"Cost in USDC: {Cost:0.######} for the rows{unlisted} and {ReflectionCost:0.######} for reflection, of a budget of {Budget:0.######}.";
     }
 }

@@ -99,6 +99,22 @@ public static class ModelClientContractTests
         }
 
         [Theory]
+        [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
+        public async Task Quirk_changes_no_row_of_a_table(string quirk)
+        {
+            var site = await Network.StartSiteAsync(new ContractProvider(TimeProvider.System, quirk).Map);
+            var peer = await Network.StartAsync("user");
+            var session = await peer.CallAsync(new StateBegin(1m));
+            var serve = new RecursiveServeModel(session.Id, new(Url: site.Urls.First(), Key: ContractProvider.Key, PriceIn: 1));
+            await using var served = peer.Api.SubscribeAsync(serve, [], default).GetAsyncEnumerator();
+            await served.MoveNextAsync();
+
+            var task = await peer.CallAsync(new RecursiveRun(Case.Text, TaskType, SessionId: session.Id, Worker: ((ServedModel)served.Current).ToolId));
+
+            Assert.Equal(Case.Expected, task.Error ?? $"{task.Output}");
+        }
+
+        [Theory]
         [InlineData(400)]
         [InlineData(403)]
         public async Task Refusal_in_unknown_words_stops_practice_only_if_a_harmless_prompt_is_refused_too(int status)
