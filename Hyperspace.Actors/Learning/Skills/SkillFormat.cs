@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using YamlDotNet.Core;
@@ -69,6 +70,19 @@ public static partial class SkillFormat
         }
 
         return manifest;
+    }
+
+    /// <exception cref="SkillException">The main file has an unknown encoding, so its description would be shared as damaged text.</exception>
+    internal static void RequireReadableMainFile(IReadOnlyList<SkillFile> files)
+    {
+        try
+        {
+            TextFile.Decode(files.FirstOrDefault(file => file.Path == MainFile)?.Bytes ?? [], MainFile);
+        }
+        catch (IOException e)
+        {
+            throw Invalid(e.Message);
+        }
     }
 
     /// <summary>Returns the reason that a manifest is invalid, or null. Every manifest passes here, whether it comes from a folder or from a peer.</summary>

@@ -50,6 +50,7 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     public Task<Skill> AddAsync(string folder, Audience audience, string? project, IReadOnlyList<string> examples, bool replacesAll)
     {
         var files = SkillFolder.Read(folder);
+        SkillFormat.RequireReadableMainFile(files);
         var manifest = new SkillManifest(SkillFormat.Describe(files)) { Project = project ?? "" };
         var found = SkillFormat.FindCredentials(files.ExceptBy(examples, file => file.Path)).Distinct().Take(MaxListedCredentials).ToList();
         if (found.Count > 0)
