@@ -10,6 +10,8 @@ namespace Hyperspace.Actors.Tools.Builtin;
 /// <summary>The built-in <c>docs-search</c> tool. Runs a full-text search over a folder of documents and ranks the results by bm25.</summary>
 internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
 {
+    private const int MaxListedFaults = 3;
+
     public string Name => "docs-search";
 
     public string InputSchema { get; } =
@@ -49,12 +51,18 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
         }
 
         IReadOnlyList<FoundPassage> found;
+        IReadOnlyList<string> faults;
         try
         {
-            found = await folders
-                .GetIndex(configuration)
+            var index = folders.GetIndex(configuration);
+            found = await index
                 .SearchAsync(words, parameters.GetStringOrNull("mode") != "any", parameters.GetClampedInt32("limit", 5, 50), cancellationToken)
                 .ConfigureAwait(false);
+            (faults, var hasText) = await index.GetFaultsAsync(cancellationToken).ConfigureAwait(false);
+            if (faults.Count > 0 && !hasText)
+            {
+                return ToolRunResult.Failure(ErrorCodes.ToolFailed, DescribeFaults(faults));
+            }
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -72,12 +80,14 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
             );
         }
 
+        text.Append(faults.Count > 0 ? $"\n{DescribeFaults(faults)}\n" : "");
         var structured = JsonSerializer.Serialize(
             new
             {
                 query,
                 words,
                 score = found.Count > 0 ? 1 : 0,
+                skipped = faults.Take(MaxListedFaults),
                 passages = found.Select(f => new
                 {
                     title = f.Passage.Title,
@@ -91,4 +101,7 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
         );
         return ToolRunResult.Success(text.ToString(), structured);
     }
+
+    private static string DescribeFaults(IReadOnlyList<string> faults) =>
+        $"Files that were not searched: {faults.Count}. {string.Join(' ', faults.Take(MaxListedFaults))}";
 }

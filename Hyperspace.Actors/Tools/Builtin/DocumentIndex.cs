@@ -1,4 +1,3 @@
-using System.Text;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
@@ -48,7 +47,7 @@ internal sealed class DocumentIndex : IDisposable
         _database.Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
     }
 
-    private sealed record Entry(DateTime LastWriteTime, long Length, long FirstRow, long Rows);
+    private sealed record Entry(DateTime LastWriteTime, long Length, long FirstRow, long Rows, string? Fault = null);
 
     /// <summary>Starts indexing in the background. If the folder cannot be read, the next query reports the error.</summary>
     public void StartIndexing() => _ = Task.Run(() => GetFilesAsync(_closing.Token));
@@ -85,7 +84,7 @@ internal sealed class DocumentIndex : IDisposable
         try
         {
             Refresh(cancellationToken);
-            return _files.ContainsKey(file) ? ReadText(Path.Combine(_folder, file)) : null;
+            return _files.ContainsKey(file) ? ReadText(file) : null;
         }
         finally
         {
@@ -101,6 +100,21 @@ internal sealed class DocumentIndex : IDisposable
         {
             Refresh(cancellationToken);
             return [.. _files.Keys.Order(StringComparer.Ordinal)];
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>Returns the reason for each file that the last query left out because of its encoding, and whether any other file is indexed.</summary>
+    public async Task<(IReadOnlyList<string> Faults, bool HasText)> GetFaultsAsync(CancellationToken cancellationToken)
+    {
+        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            List<string> faults = [.. _files.Values.Select(entry => entry.Fault).OfType<string>().Order(StringComparer.Ordinal)];
+            return (faults, faults.Count < _files.Count);
         }
         finally
         {
@@ -163,7 +177,11 @@ internal sealed class DocumentIndex : IDisposable
                 {
                     Add(changed[i].Key, changed[i].Value);
                 }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                catch (InvalidDataException e)
+                {
+                    _files[changed[i].Key] = new Entry(changed[i].Value.LastWriteTimeUtc, changed[i].Value.Length, _nextRow, Rows: 0, e.Message);
+                }
+                catch (IOException)
                 {
                     // Skip an unreadable file. The next refresh retries it.
                 }
@@ -180,7 +198,7 @@ internal sealed class DocumentIndex : IDisposable
     {
         var first = _nextRow;
         const string Insert = "INSERT INTO passages(rowid, title, heading, body, file, line) VALUES ($0, $1, $2, $3, $4, $5)";
-        foreach (var passage in DocumentText.Split(Path.GetFileName(name), ReadText(file.FullName)))
+        foreach (var passage in DocumentText.Split(Path.GetFileName(name), ReadText(name)))
         {
             _database.Execute(Insert, _nextRow++, passage.Title, passage.Heading, passage.Text, name, passage.Line);
         }
@@ -199,11 +217,17 @@ internal sealed class DocumentIndex : IDisposable
     private static FoundPassage ToPassage(SqliteDataReader row) =>
         new(row.GetString(3), new Passage(row.GetString(0), row.GetString(1), row.GetInt32(4), row.GetString(2)), row.GetDouble(5));
 
-    // Limit the read as well, because a file can grow after it was enumerated.
-    private static string ReadText(string path)
+    // Limit the read as well, because a file can grow after it was enumerated. A buyer can see the error, so it has only the relative name.
+    private string ReadText(string name)
     {
-        using var reader = new StreamReader(path, Encoding.UTF8);
-        var buffer = new char[Math.Min(MaxFileBytes, reader.BaseStream.Length)];
-        return new string(buffer, 0, reader.ReadBlock(buffer, 0, buffer.Length));
+        var bytes = TextFile.ReadBytes(Path.Combine(_folder, name), MaxFileBytes);
+        try
+        {
+            return TextFile.Decode(bytes, name);
+        }
+        catch (IOException e)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
     }
 }
