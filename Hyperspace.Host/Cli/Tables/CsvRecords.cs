@@ -49,14 +49,15 @@ internal static class CsvRecords
             }
 
             // A quotation mark inside a cell, as in 5" nails, is text. In a record of several lines, it can hide a quote that is never closed.
-            var isMalformed = malformed.Remove(reader.LineNumber, out var reason)
-                && (reason != CsvMalformedReason.StrayQuote || reader.RawRecord.Contains((byte)'\n'));
+            var isMalformed =
+                malformed.Remove(reader.LineNumber, out var reason) && (reason != CsvMalformedReason.StrayQuote || reader.RawRecord.Contains((byte)'\n'));
             yield return new((int)reader.LineNumber, cells, isMalformed);
         }
     }
 
     private static char? FindStatedSeparator(string text) =>
-        text.StartsWith("sep=", StringComparison.OrdinalIgnoreCase) && text.AsSpan(4) is [< '\x7f' and not ('"' or '\r' or '\n') and var stated, '\r' or '\n', ..]
+        text.StartsWith("sep=", StringComparison.OrdinalIgnoreCase)
+        && text.AsSpan(4) is [< '\x7f' and not ('"' or '\r' or '\n') and var stated, '\r' or '\n', ..]
             ? stated
             : null;
 

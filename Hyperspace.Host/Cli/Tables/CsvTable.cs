@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Tables;
 
@@ -19,6 +20,7 @@ internal sealed partial class CsvTable : GridTable
 
     public static CsvTable Parse(string path, string text, TableOptions options)
     {
+        text = RemoveMisreadMark(path, text);
         var separator = CsvRecords.FindSeparator(text, options.IsKnownColumn);
         List<GridRow> grid = [];
         var cells = 0;
@@ -33,8 +35,9 @@ internal sealed partial class CsvTable : GridTable
             grid.Add(cells <= TableLimits.MaxCells ? row : throw TooLarge(path, TableLimits.MaxCells, "cells"));
         }
 
+        // A written file has no sep= line, so its separator must be one that is found without it.
         var usual = path.EndsWith(".tsv", StringComparison.OrdinalIgnoreCase) ? '\t' : ',';
-        return new(path, grid, separator == CsvRecords.NoSeparator ? usual : separator, options);
+        return new(path, grid, CsvRecords.Separators.Contains(separator, StringComparison.Ordinal) ? separator : usual, options);
     }
 
     /// <summary>Puts an apostrophe before a text that a spreadsheet would run as a formula, also if apostrophes precede it.</summary>
@@ -77,6 +80,22 @@ internal sealed partial class CsvTable : GridTable
         }
     }
 
+    // A spreadsheet that opens UTF-8 as Windows-1252 saves the byte order mark as text. It damages every accent too, which would look like a person's edit.
+    private static string RemoveMisreadMark(string path, string text)
+    {
+        const string MisreadMark = "ï»¿";
+        var start = text.StartsWith('"') ? 1 : 0;
+        if (!text.AsSpan(start).StartsWith(MisreadMark))
+        {
+            return text;
+        }
+
+        var rest = text.Remove(start, MisreadMark.Length);
+        return Ascii.IsValid(rest)
+            ? rest
+            : throw CommandException.Usage($"{path} was opened in the wrong encoding, which damaged its accents. Save it as Windows-1252 to restore them.");
+    }
+
     // Excel can omit the empty cells at a row's end. In a table of unknown origin, a short row more often comes from an unquoted line break.
     private static string? Validate(GridRow header, GridRow row, bool allowsShortRows)
     {
@@ -109,8 +128,6 @@ internal sealed partial class CsvTable : GridTable
         return bytes.ToArray();
     }
 
-    private string Quote(string cell) =>
-        cell.AsSpan().ContainsAny(QuotedCharacters) || cell.Contains(_separator, StringComparison.Ordinal)
-            ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-            : cell;
+    private static string Quote(string cell) =>
+        cell.AsSpan().ContainsAny(QuotedCharacters) ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : cell;
 }

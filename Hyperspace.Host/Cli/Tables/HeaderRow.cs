@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Hyperspace.Host.Cli.Tables;
 
 /// <summary>Finds a table's header below its title.</summary>
@@ -30,15 +32,17 @@ internal static class HeaderRow
             index++;
         }
 
-        return sample[index];
+        // A row that starts with a number is data, so the row above it is a header that lacks names.
+        var startsWithNumber = double.TryParse(sample[index].Names.First(name => name.Length > 0), CultureInfo.InvariantCulture, out _);
+        return sample[index > 0 && startsWithNumber && sample[index].Line == sample[index - 1].Line + 1 ? index - 1 : index];
     }
 
-    // A header whose first cell is empty names no index column, as in an export of pandas. A title starts at the margin or is set apart.
+    // A title has at most half of the table's cells, or an empty row below it. A header that only lacks its first name, as pandas writes it, is none.
     private static bool IsTitle(GridRow row, GridRow next, int typical, int margin)
     {
         var isSetApart = next.Line > row.Line + 1 && row.Filled < next.Filled;
-        var isNarrow = row.Filled * 2 <= typical && (FirstFilled(row) == margin || row.Filled * 2 < typical);
-        return isSetApart || isNarrow;
+        var lacksFirstName = FirstFilled(row) > margin && row.Filled == next.Filled - 1;
+        return !lacksFirstName && (isSetApart || row.Filled * 2 <= typical);
     }
 
     private static bool FollowsGap(List<GridRow> sample, int index) => sample[index].Line - sample[index - 1].Line > 1 && sample[0].Filled <= 2 && index < 5;

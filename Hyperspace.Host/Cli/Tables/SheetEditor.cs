@@ -49,7 +49,8 @@ internal sealed partial class SheetEditor(WorkbookStyles styles, bool starts1904
         writer.WriteEndElement();
     }
 
-    private static int ParseColumn(string reference) => reference.TakeWhile(char.IsAsciiLetterUpper).Aggregate(0, (sum, letter) => (sum * 26) + letter - 'A' + 1) - 1;
+    private static int ParseColumn(string reference) =>
+        reference.TakeWhile(char.IsAsciiLetterUpper).Aggregate(0, (sum, letter) => (sum * 26) + letter - 'A' + 1) - 1;
 
     // Other cells take their formula from such a cell.
     private static bool SharesFormula(XElement cell) => cell.Element(cell.Name.Namespace + "f")?.Attribute("ref")?.Value.Contains(':') == true;

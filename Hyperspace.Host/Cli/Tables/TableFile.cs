@@ -54,7 +54,7 @@ internal abstract class TableFile
         };
 
     /// <summary>Creates <c>--sheet</c>.</summary>
-    public static Option<string?> CreateSheetOption() => new("--sheet") { Description = "The sheet of a workbook (default: the only one with data)." };
+    public static Option<string?> CreateSheetOption() => new("--sheet") { Description = "The sheet of a workbook (default: the only one with a table)." };
 
     /// <inheritdoc cref="Read(string, TableOptions)"/>
     public static TableFile Read(string path, Encoding? encoding = null) => Read(path, new TableOptions { Encoding = encoding });

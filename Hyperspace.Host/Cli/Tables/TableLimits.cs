@@ -9,7 +9,7 @@ internal static class TableLimits
     /// <summary>The maximum size of a results file, which holds a table and its answers.</summary>
     public const int MaxResultsBytes = 256 << 20;
 
-    /// <summary>The maximum size of a workbook's unpacked parts.</summary>
+    /// <summary>The maximum size of a workbook's unpacked parts, and of the text in its cells.</summary>
     public const int MaxUnpackedBytes = 512 << 20;
 
     /// <summary>The maximum number of rows, including empty ones. A spreadsheet has the same limit.</summary>

@@ -8,7 +8,7 @@ internal sealed record TableOptions
     /// <summary>The encoding of a text file without a byte order mark. The default is UTF-8.</summary>
     public Encoding? Encoding { get; init; }
 
-    /// <summary>The name of a workbook's sheet. The default is the only visible sheet with data, or the only one with a known column.</summary>
+    /// <summary>The name of a workbook's sheet. The default is the only visible sheet with a known column, or else with a table.</summary>
     public string? Sheet { get; init; }
 
     /// <summary>Returns whether the caller expects a column name. Such a name identifies the header and the sheet.</summary>

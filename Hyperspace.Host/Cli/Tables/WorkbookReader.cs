@@ -42,7 +42,7 @@ internal static partial class WorkbookReader
             }
 
             using var reader = ExcelReaderFactory.CreateOpenXmlReader(new MemoryStream(bytes));
-            var name = ChooseSheet(path, reader, options);
+            var name = reader.ResultsCount > 0 ? ChooseSheet(path, reader, options) : throw new InvalidDataException("The workbook has no sheet.");
             reader.Reset();
             while (reader.Name != name && reader.NextResult()) { }
 
@@ -72,7 +72,7 @@ internal static partial class WorkbookReader
 
     private static string ChooseSheet(string path, IExcelDataReader reader, TableOptions options)
     {
-        List<(string Name, bool IsKnown)> candidates = [];
+        List<(string Name, bool IsKnown, bool IsWide, int Rows)> candidates = [];
         do
         {
             if (reader.Name.Equals(options.Sheet, StringComparison.OrdinalIgnoreCase))
@@ -80,20 +80,24 @@ internal static partial class WorkbookReader
                 return reader.Name;
             }
 
-            if (reader.VisibleState == "visible" && HeaderRow.Find(ReadRows(path, reader), options.IsKnownColumn) is { } header)
+            List<GridRow> sample = reader.VisibleState == "visible" ? [.. ReadRows(path, reader).Take(HeaderRow.SampleRows)] : [];
+            if (HeaderRow.Find(sample, options.IsKnownColumn) is { } header)
             {
-                candidates.Add((reader.Name, header.Names.Any(options.IsKnownColumn)));
+                candidates.Add((reader.Name, header.Names.Any(options.IsKnownColumn), header.Filled > 1, sample.Count));
             }
         } while (reader.NextResult());
 
         var names = string.Join(", ", candidates.Select(sheet => $"'{sheet.Name}'"));
         var remedy = options.IsRendered ? "Hide the others." : "Name the table's with --sheet.";
-        return (candidates, candidates.FindAll(sheet => sheet.IsKnown)) switch
+
+        // A sheet with one column that is shorter than a wider table holds notes.
+        var tables = candidates.FindAll(sheet => sheet.IsWide || !candidates.Exists(other => other.IsWide && other.Rows > sheet.Rows));
+        return (tables, candidates.FindAll(sheet => sheet.IsKnown)) switch
         {
             ([], _) => throw CommandException.Usage($"{path} has no visible sheet with data."),
             _ when options.Sheet is not null => throw CommandException.Usage($"{path} has no sheet '{options.Sheet}'. Pass one of {names}."),
-            ([var only], _) => only.Name,
             (_, [var known]) => known.Name,
+            ([var only], _) => only.Name,
             _ => throw CommandException.Usage($"{path} has several sheets with data: {names}. {remedy}"),
         };
     }
@@ -108,6 +112,7 @@ internal static partial class WorkbookReader
         Dictionary<int, (CellFormat Format, NumberFormat? Padding)> formats = [];
         var cells = new object?[reader.FieldCount];
         var total = 0;
+        var characters = 0L;
         for (var line = 1; reader.Read(); line++)
         {
             if (line > TableLimits.MaxRows)
@@ -118,6 +123,13 @@ internal static partial class WorkbookReader
             for (var index = 0; index < cells.Length; index++)
             {
                 cells[index] = ReadCell(reader, index, formats);
+            }
+
+            // A workbook stores a repeated text once.
+            characters += cells.Sum(cell => (long)((cell as string)?.Length ?? 0));
+            if (characters > TableLimits.MaxUnpackedBytes)
+            {
+                throw TableFile.TooLarge(path, TableLimits.MaxUnpackedBytes, "characters");
             }
 
             var length = Array.FindLastIndex(cells, cell => cell is not null) + 1;
@@ -187,9 +199,11 @@ internal static partial class WorkbookReader
             _ => $"#{error}!",
         };
 
-    [GeneratedRegex("""
-        "[^"]*"|\[[^\]]*\]|[\\_*].
-        """)]
+    [GeneratedRegex(
+        """
+            "[^"]*"|\[[^\]]*\]|[\\_*].
+            """
+    )]
     private static partial Regex Literal();
 
     // Two zeros before the decimal point pad a number, as in 000 or 000-0000.
