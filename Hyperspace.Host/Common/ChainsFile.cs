@@ -42,7 +42,7 @@ internal static class ChainsFile
 
         try
         {
-            var chains = Parse(File.ReadAllText(path), path);
+            var chains = Parse(UserFile.ReadText(path, UserFileLimits.MaxJsonBytes), path);
             ChainMode.Validate(chains, dataDirectory);
             return chains;
         }

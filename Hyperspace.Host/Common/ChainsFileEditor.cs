@@ -26,7 +26,7 @@ internal sealed class ChainsFileEditor
         if (File.Exists(path))
         {
             ChainsFile.Read(path, dataDirectory);
-            _original = File.ReadAllText(path);
+            _original = UserFile.ReadText(path, UserFileLimits.MaxJsonBytes);
         }
 
         _root = ParseOriginal();

@@ -9,6 +9,8 @@ namespace Hyperspace.Host.Common;
 /// <summary>Reads a person's file for a command. Every failure of <see cref="TextFile"/> becomes a <see cref="CommandException"/>.</summary>
 internal static class UserFile
 {
+    private const string InputName = "Standard input";
+
     /// <summary>The JSON that people write, which has comments and trailing commas. A repeated member is an error, because one value would be lost.</summary>
     public static JsonDocumentOptions JsonOptions { get; } =
         new()
@@ -23,11 +25,12 @@ internal static class UserFile
         Report(() => TextFile.Decode(TextFile.ReadBytes(path, maxBytes), path, encoding));
 
     /// <summary>Reads a file like <see cref="ReadText"/>, or standard input if the path is <c>-</c>.</summary>
-    public static string ReadTextOrInput(string path, long maxBytes)
-    {
-        const string Name = "Standard input";
-        return path == "-" ? Report(() => TextFile.Decode(TextFile.ReadBytes(Terminal.OpenStandardInput(), Name, maxBytes), Name)) : ReadText(path, maxBytes);
-    }
+    public static string ReadTextOrInput(string path, long maxBytes) =>
+        Report(() => TextFile.Decode(ReadBytesOrInput(path, maxBytes), path == "-" ? InputName : path));
+
+    /// <summary>Reads the bytes of a file, or of standard input if the path is <c>-</c>.</summary>
+    public static byte[] ReadBytesOrInput(string path, long maxBytes) =>
+        path == "-" ? Report(() => TextFile.ReadBytes(Terminal.OpenStandardInput(), InputName, maxBytes)) : ReadBytes(path, maxBytes);
 
     /// <summary>Reads the bytes of a file or pipe.</summary>
     public static byte[] ReadBytes(string path, long maxBytes) => Report(() => TextFile.ReadBytes(path, maxBytes));

@@ -75,7 +75,7 @@ internal static class ClusterBackup
     {
         var target = Path.Combine(directory, ChainsFile.Name);
         var source = ConfigurationFile.Read(directory).Get(PeerSettings.Chains).Text is { Length: > 0 } path ? path : target;
-        var local = File.Exists(source) ? ChainsFile.ParseJson(File.ReadAllText(source), source)?["chains"] as JsonArray : null;
+        var local = File.Exists(source) ? ChainsFile.ParseJson(UserFile.ReadText(source, UserFileLimits.MaxJsonBytes), source)?["chains"] as JsonArray : null;
         var chains = ClusterSettings.ApplyChains(local ?? [], stored);
         if (chains.Count > 0 || local is not null)
         {

@@ -72,11 +72,9 @@ internal static class ClusterCommand
             {
                 var data = cli.Data;
                 var source = cli.Get(file);
-                using var text = new MemoryStream();
-                await using var input = source == Pipe ? Terminal.OpenStandardInput() : File.OpenRead(source);
-                await input.CopyToAsync(text, cli.Token);
+                var bytes = await Task.Run(() => UserFile.ReadBytesOrInput(source, UserFileLimits.MaxJsonBytes)).WaitAsync(cli.Token);
 
-                var keys = ClusterKeys.Parse(text.ToArray());
+                var keys = ClusterKeys.Parse(bytes);
                 PrivateFiles.CreateDirectory(data);
                 keys.WriteTo(data);
                 await cli.ReportAsync(

@@ -1,5 +1,8 @@
 using System.CommandLine;
+using System.Globalization;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -14,6 +17,9 @@ internal static class NotesImportCommand
     {
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
+        AllowTrailingCommas = true,
+        ReadCommentHandling = JsonCommentHandling.Skip,
+        Converters = { new TimeConverter() },
     };
 
     public static Command Create()
@@ -28,36 +34,65 @@ internal static class NotesImportCommand
     /// <summary>Reads all notes, oldest first, so that an invalid line is found before anything is stored.</summary>
     private static async Task<List<(int Line, ExportedNote Note)>> ReadAsync(string path, CancellationToken cancellationToken)
     {
-        var notes = new List<(int Line, ExportedNote Note)>();
-        var number = 0;
-        try
-        {
-            using var reader = path == "-" ? new StreamReader(Terminal.OpenStandardInput()) : new StreamReader(path);
-            while (await reader.ReadLineAsync(cancellationToken) is { } line)
-            {
-                number++;
-                if (!string.IsNullOrWhiteSpace(line))
-                {
-                    // With --json, the export is one array.
-                    var parsed = JsonSerializer.Deserialize<ExportedNote?[]>(line.TrimStart().StartsWith('[') ? line : $"[{line}]", LineFormat)!;
-                    notes.AddRange(parsed.Select(note => (number, note ?? throw new JsonException())));
-                }
-            }
-        }
-        catch (JsonException)
-        {
-            throw new CommandException(
-                $"Invalid note in line {number}: expected JSON with 'content' and 'at', as printed by 'hyperspace notes export'. Nothing was imported."
-            );
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            throw new CommandException($"Cannot read the notes: {e.Message}");
-        }
+        // A read from a terminal ignores cancellation.
+        var text = await Task.Run(() => UserFile.ReadTextOrInput(path, UserFileLimits.MaxNotesBytes), cancellationToken).WaitAsync(cancellationToken);
+        var notes = Parse(Encoding.UTF8.GetBytes(text));
 
         // The export is newest first, and the order of a session's notes affects searches.
         notes.Reverse();
         return [.. notes.OrderBy(entry => entry.Note.At)];
+    }
+
+    // The export has a note on each line. With --json, it is one array.
+    private static List<(int Line, ExportedNote Note)> Parse(ReadOnlySpan<byte> json)
+    {
+        List<(int Line, ExportedNote Note)> notes = [];
+        var options = new JsonReaderOptions
+        {
+            AllowMultipleValues = true,
+            AllowTrailingCommas = true,
+            CommentHandling = JsonCommentHandling.Skip,
+        };
+        var reader = new Utf8JsonReader(json, options);
+        var line = 1;
+        var counted = 0;
+        try
+        {
+            while (reader.Read())
+            {
+                line += json[counted..(int)reader.TokenStartIndex].Count((byte)'\n');
+                counted = (int)reader.TokenStartIndex;
+                if (reader.TokenType is not (JsonTokenType.StartArray or JsonTokenType.EndArray))
+                {
+                    notes.Add((line, ReadNote(ref reader, line)));
+                }
+            }
+        }
+        catch (JsonException e)
+        {
+            throw new CommandException($"Invalid note: {UserFile.Describe(e)} Nothing was imported.");
+        }
+
+        return notes;
+    }
+
+    private static ExportedNote ReadNote(ref Utf8JsonReader reader, int line)
+    {
+        var note = JsonElement.ParseValue(ref reader);
+        try
+        {
+            return note.Deserialize<ExportedNote>(LineFormat) ?? throw new JsonException();
+        }
+        catch (JsonException e)
+        {
+            var cause = e.Path switch
+            {
+                "$.at" or "$.expiresAt" => $"'{e.Path[2..]}' must be a time such as 2027-01-31T10:00:00Z",
+                ['$', '.', .. var member] => $"'{member}' has the wrong type",
+                _ => "expected JSON with 'content' and 'at'",
+            };
+            throw new CommandException($"Invalid note in line {line}: {cause}. Compare it with the output of 'hyperspace notes export'. Nothing was imported.");
+        }
     }
 
     private static async Task ImportAsync(CommandContext cli, List<(int Line, ExportedNote Note)> notes, bool keepsAudience)
@@ -129,6 +164,17 @@ internal static class NotesImportCommand
                 "An import never changes an existing note. To share them, delete each with 'hyperspace notes delete ID', then import with --keep-audience."
             );
         }
+    }
+
+    /// <summary>Reads a time that starts with its year, such as 2027-01-31 10:00. In other dates, the order of day and month is ambiguous.</summary>
+    private sealed class TimeConverter : JsonConverter<DateTimeOffset>
+    {
+        public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetString() is [_, _, _, _, '-', ..] text && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time)
+                ? time
+                : throw new JsonException();
+
+        public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) => writer.WriteStringValue(value);
     }
 
     private sealed record ExportedNote(

@@ -139,7 +139,7 @@ internal static class WalletKeyCommands
     {
         try
         {
-            var text = SmallFile.ReadText(path, MaxImportLength);
+            var text = TextFile.Read(path, MaxImportLength);
             if (!Keystore.IsKeystore(text))
             {
                 return (IdentityStore.ParseWallet(text), null);

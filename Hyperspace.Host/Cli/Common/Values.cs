@@ -36,17 +36,7 @@ internal static class Values
         JsonOrText(text) as JsonObject ?? throw CommandException.Usage("Expected a JSON object in quotes, such as '{\"name\":\"value\"}'.");
 
     /// <summary>Reads a JSON file.</summary>
-    public static JsonNode? JsonFile(string path)
-    {
-        try
-        {
-            return StrictJson.ParseNode(File.ReadAllText(path));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
-        {
-            throw CommandException.Usage($"Cannot read {path}: {e.Message}");
-        }
-    }
+    public static JsonNode? JsonFile(string path) => UserFile.ReadJson(path, UserFileLimits.MaxJsonBytes);
 
     /// <summary>Makes a path absolute, because the peer has another working directory.</summary>
     public static JsonNode FullPath(string path)

@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -72,11 +73,11 @@ internal static class WalletPassword
     {
         try
         {
-            return file is null ? null : SmallFile.ReadText(file, MaxFileLength).TrimEnd('\r', '\n');
+            return file is null ? null : TextFile.Read(file, MaxFileLength).TrimEnd('\r', '\n');
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (IOException e)
         {
-            throw CommandException.Usage($"Cannot read the password file: {e.Message}");
+            throw CommandException.Usage($"Invalid password file. {e.Message}");
         }
     }
 

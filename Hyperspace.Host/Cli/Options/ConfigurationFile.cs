@@ -205,16 +205,11 @@ internal sealed class ConfigurationFile
     {
         try
         {
-            return Path.Exists(GetPath(name)) ? SmallFile.ReadText(GetPath(name), MaxLength) : null;
+            return Path.Exists(GetPath(name)) ? UserFile.ReadText(GetPath(name), MaxLength) : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (CommandException) when (!Path.Exists(GetPath(name)))
         {
-            if (!Path.Exists(GetPath(name)))
-            {
-                return null;
-            }
-
-            throw CommandException.Usage($"Cannot read {GetPath(name)}: {e.Message}");
+            return null;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Tasks;
@@ -7,6 +8,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Cli.Tables;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using static Hyperspace.Host.Cli.Common.CommonOptions;
@@ -17,12 +19,12 @@ namespace Hyperspace.Host.Cli.Practice;
 internal sealed class PracticeCommand(CommandContext cli)
 {
     private const int MaxDefaultTests = 200;
-    private const int MaxTextLength = 200_000;
+    private const int MaxTextBytes = 1 << 20;
     private const string Bullet = "- ";
 
     private static readonly Argument<FileInfo?> Cases = new("FILE")
     {
-        Description = "CSV or JSON Lines with tasks and their expected answers (default: the agent proposes tasks for --check).",
+        Description = "CSV, XLSX or JSON Lines with tasks and their expected answers (default: the agent proposes tasks for --check).",
         Arity = ArgumentArity.ZeroOrOne,
     };
     private static readonly Option<string[]> Input = new("--input") { Description = "A column of the task (default: task, input or question)." };
@@ -30,6 +32,8 @@ internal sealed class PracticeCommand(CommandContext cli)
     {
         Description = "A column of the right answer (default: expected, output or answer).",
     };
+    private static readonly Option<Encoding?> TableEncoding = TableFile.CreateEncodingOption();
+    private static readonly Option<string?> Sheet = TableFile.CreateSheetOption();
     private static readonly Option<string?> Type = new("--task-type") { Description = "The task type of the lessons (default: the file's name)." };
     private static readonly Option<FileInfo?> Prompt = new("--prompt") { Description = "A file with the agent's system prompt." };
     private static readonly Option<string?> Model = new("--model") { Description = "The URL of an OpenAI-compatible server." };
@@ -83,6 +87,8 @@ internal sealed class PracticeCommand(CommandContext cli)
             Check,
             Input,
             Expected,
+            TableEncoding,
+            Sheet,
             Test,
             Apply,
             Score,
@@ -165,7 +171,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         return PracticeModel.SelectAsync(url, cli.Get(ModelName), key, Timeout, cli.Token);
     }
 
-    private string ReadText(Option<FileInfo?> option) => cli.Get(option) is { } file ? SmallFile.ReadText(file.FullName, MaxTextLength).Trim() : "";
+    private string ReadText(Option<FileInfo?> option) => cli.Get(option) is { } file ? UserFile.ReadText($"{file}", MaxTextBytes).Trim() : "";
 
     private List<PracticeTask>? ReadCases()
     {
@@ -174,9 +180,11 @@ internal sealed class PracticeCommand(CommandContext cli)
             return null;
         }
 
-        var file = CaseFile.Read($"{path}", [.. cli.Get(Input)!.Distinct()], [.. cli.Get(Expected)!.Distinct()], needsAnswers: cli.Get(Check) is null);
+        string[] inputs = [.. cli.Get(Input)!.Distinct()];
+        string[] outputs = [.. cli.Get(Expected)!.Distinct()];
+        var file = CaseFile.Read($"{path}", inputs, outputs, needsAnswers: cli.Get(Check) is null, cli.Get(TableEncoding), cli.Get(Sheet));
         var answers = file.Outputs is [] ? "" : $", and expected answers in '{string.Join("', '", file.Outputs)}'";
-        Print.Notices($"Read {file.Cases.Count} cases, with tasks in '{string.Join("', '", file.Inputs)}'{answers}.");
+        Print.Notices(file.Notice, $"Read {file.Cases.Count} cases, with tasks in '{string.Join("', '", file.Inputs)}'{answers}.");
         return file.Cases;
     }
 

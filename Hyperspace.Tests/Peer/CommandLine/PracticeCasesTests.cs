@@ -12,7 +12,9 @@ public sealed class PracticeCasesTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData("excel.csv", "Task;Expected answer;;\r\n£5, gas;Gas;;\r\n;;;\r\n", "latin1")]
+    [InlineData("excel.csv", "Task;Expected answer;;\r\n£5, gas;Gas;;\r\n;;;\r\n")]
+    [InlineData("title.csv", "Invoices, January\n\ntask,expected\n\"£5, gas\",Gas")]
+    [InlineData("pandas.csv", ",task,expected\n0,\"£5, gas\",Gas")]
     [InlineData("excel.tsv", "Task\tLabel\r\n£5, gas\tGas\r\n", "utf-16")]
     [InlineData("langfuse.csv", "id,status,input,expectedOutput\n1,ARCHIVED,old,\n2,ACTIVE,\"\"\"£5, gas\"\"\",\"\"\"Gas\"\"\"")]
     [InlineData("langfuse.json", """[{"status":"ACTIVE","input":[{"role":"user","content":"£5, gas"}],"expectedOutput":"Gas","metadata":null}]""")]

@@ -110,15 +110,5 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
 
     private static JsonNode? Find(JsonNode? node, params string[] path) => path.Aggregate(node, (parent, name) => (parent as JsonObject)?[name]);
 
-    private static JsonNode? Parse(string file)
-    {
-        try
-        {
-            return ConfigurationEditor.Create(file, File.ReadAllText(file)).Get();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException($"Cannot read {file}: {e.Message}");
-        }
-    }
+    private static JsonNode? Parse(string file) => ConfigurationEditor.Create(file, UserFile.ReadText(file, UserFileLimits.MaxClientFileBytes)).Get();
 }

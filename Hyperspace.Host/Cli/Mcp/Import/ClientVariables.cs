@@ -61,9 +61,10 @@ internal sealed partial record ClientVariables(string Home, string Workspace, Fu
     {
         try
         {
-            return Assignment().Matches(File.ReadAllText(path)).Select(match => (match.Groups["name"].Value, match.Groups["value"].Value));
+            var text = UserFile.ReadText(path, UserFileLimits.MaxJsonBytes);
+            return Assignment().Matches(text).Select(match => (match.Groups["name"].Value, match.Groups["value"].Value));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (CommandException e)
         {
             throw new CommandException($"Cannot read the envFile: {e.Message}");
         }

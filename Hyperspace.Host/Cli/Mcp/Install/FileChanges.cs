@@ -83,9 +83,10 @@ internal sealed class FileChanges(FileChanges? basis = null)
     {
         try
         {
-            return StrictUtf8.GetString(File.ReadAllBytes(path));
+            // The file is written again as UTF-8, and keeps its byte order mark.
+            return StrictUtf8.GetString(TextFile.ReadBytes(path, UserFileLimits.MaxClientFileBytes));
         }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        catch (FileNotFoundException)
         {
             return null;
         }
