@@ -47,7 +47,7 @@ internal sealed partial class CsvTable : GridTable
     public static string Unescape(string cell) => cell.StartsWith('\'') && Formula().IsMatch(cell.AsSpan(1)) ? cell[1..] : cell;
 
     public override byte[] Render(IReadOnlyList<string> columns, IEnumerable<JsonObject> rows) =>
-        Write(rows.Select(row => columns.Select(column => Escape(ToText(row[column])))).Prepend(columns.Select(Escape)));
+        Write(rows.Select(row => columns.Select(column => Escape(JsonText.ToCell(row[column])))).Prepend(columns.Select(Escape)));
 
     public override byte[] Update(
         IReadOnlyList<string> newColumns,
@@ -72,7 +72,7 @@ internal sealed partial class CsvTable : GridTable
             {
                 if (positions.TryGetValue(column, out var index))
                 {
-                    cells[index] = Escape(ToText(value));
+                    cells[index] = Escape(JsonText.ToCell(value));
                 }
             }
 

@@ -63,15 +63,6 @@ internal abstract class GridTable : TableFile
     /// <summary>Returns a column's letters, such as A for 0 and AA for 26.</summary>
     public static string GetLetters(int index) => $"{(index < 26 ? "" : GetLetters((index / 26) - 1))}{(char)('A' + (index % 26))}";
 
-    /// <summary>Returns the text of a value in a cell. An object or an array is JSON.</summary>
-    protected static string ToText(JsonNode? value) =>
-        value?.GetValueKind() switch
-        {
-            null or JsonValueKind.Null => "",
-            JsonValueKind.String => $"{value}",
-            _ => value.ToJsonString(JsonText.Plain),
-        };
-
     /// <summary>Returns the index of each column, after adding those of <paramref name="newColumns"/> that the table lacks.</summary>
     protected OrderedDictionary<string, int> GetPositions(IEnumerable<string> newColumns) =>
         new(_positions.Concat(newColumns.Except(Columns).Select((name, index) => KeyValuePair.Create(name, Width + index))));

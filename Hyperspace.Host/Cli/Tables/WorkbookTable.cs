@@ -85,14 +85,14 @@ internal sealed class WorkbookTable(string path, byte[] bytes, Sheet sheet, Tabl
             .GroupBy(row => GetKey(Rows[row.Index].Cells), row => row.Item)
             .ToDictionary(group => group.Key, group => new Queue<GridRow>(group));
 
-    private string GetKey(JsonObject row) => string.Join('\0', Columns.Select(column => ToText(row[column])));
+    private string GetKey(JsonObject row) => string.Join('\0', Columns.Select(column => JsonText.ToCell(row[column])));
 
     private Dictionary<int, object?> ToCells(JsonObject row, OrderedDictionary<string, int> positions) =>
         row.Where(cell => positions.ContainsKey(cell.Key)).ToDictionary(cell => positions[cell.Key], cell => ToCell(cell.Value));
 
     private object? ToCell(JsonNode? value)
     {
-        var text = ToText(value);
+        var text = JsonText.ToCell(value);
         return value?.GetValueKind() switch
         {
             _ when text.Length == 0 => null,

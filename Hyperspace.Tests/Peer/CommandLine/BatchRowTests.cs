@@ -122,7 +122,7 @@ public sealed class BatchRowTests : BatchTest
         Assert.Contains("another session", foreign.Error);
         Assert.Empty(worker.Tasks);
         Assert.Equal(4, Asked.Count);
-        Assert.Empty((await Peer.CallAsync(new ModelsList())).Offered);
+        Assert.Empty((await Peer.CallAsync(new ModelsList())).Sold);
     }
 
     [Fact]
