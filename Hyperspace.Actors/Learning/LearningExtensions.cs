@@ -194,6 +194,12 @@ public static class LearningExtensions
             s.GetRequiredService<UnreviewedTasks>(),
             s.GetRequiredService<FeedbackIntake>()
         ));
+        services.AddSingleton(s => new RunExporter(
+            Log(s),
+            s.GetRequiredService<RunInventory>(),
+            s.GetRequiredService<RunCopies>(),
+            s.GetRequiredService<TaskRecorder>()
+        ));
         services.AddSingleton(s => new RunEraser(
             Log(s),
             s.GetRequiredService<RunInventory>(),

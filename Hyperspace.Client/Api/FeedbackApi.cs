@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
@@ -47,6 +48,43 @@ public sealed record RunsList(
     object? Input = null,
     bool IncludePublic = false
 ) : IRequest<IReadOnlyList<Run>>;
+
+/// <summary>Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no cursor.</summary>
+/// <param name="TaskType">Selects the runs of this task type.</param>
+/// <param name="Cursor">The cursor of the previous page.</param>
+[Method("runs.export", Allow.Owner, ResultText.HasOrigin), Repeatable]
+public sealed record RunsExport(string? TaskType = null, [MaxLength(256)] string? Cursor = null) : IRequest<RunCasePage>;
+
+/// <summary>A page of exported runs.</summary>
+/// <param name="Runs">The runs. A page before the last can be empty.</param>
+/// <param name="Next">The cursor of the next page, or null after the last.</param>
+public sealed record RunCasePage(IReadOnlyList<RunCase> Runs, string? Next);
+
+/// <summary>An exported run, which is a case for practice if it has an expected answer.</summary>
+/// <param name="Input">The input.</param>
+/// <param name="Answer">The answer that was given.</param>
+/// <param name="Expected">The answer if a reviewer accepted it, or else a reviewer's correction. Otherwise null.</param>
+/// <param name="Rating">The reward from 0 to 1, or null without feedback.</param>
+/// <param name="By">The raters who decide: "reviewer" or "user". Null without feedback.</param>
+/// <param name="Correction">Their latest correction, which is the right answer or a remark. Null for another peer's run.</param>
+/// <param name="TaskType">The task type.</param>
+/// <param name="TaskId">The task's ID, or null if this peer did not delegate the run as a task.</param>
+/// <param name="RunId">The run's ID, or null for a task that nobody has rated.</param>
+/// <param name="RecordedAt">The time at which the run was recorded, or else its task ended.</param>
+/// <param name="WorkerRunId">The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs.</param>
+public sealed record RunCase(
+    string Input,
+    string Answer,
+    string? Expected,
+    double? Rating,
+    string? By,
+    string? Correction,
+    string TaskType,
+    string? TaskId,
+    string? RunId,
+    DateTimeOffset RecordedAt,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? WorkerRunId = null
+);
 
 /// <summary>Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns.</summary>
 /// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>

@@ -92,7 +92,9 @@ public sealed class RunInventory
             .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
             .Where(run => filter.Lesson is null || reader.SeesLessons(run))
             .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)));
-        var trusted = own.Take(offset + limit).Concat(ListCopies(IsTrusted).Take(offset + limit)).OrderByDescending(row => row.TimeMs);
+        var trusted = own.Take(offset + limit)
+            .Concat(ListCopies(copy => IsTrusted(copy, reader.Scope)).Take(offset + limit))
+            .OrderByDescending(row => row.TimeMs);
         var rows = trusted.Concat(filter.IncludesPublic ? ListCopies(IsFromStranger) : []);
         return [.. rows.Skip(offset).Take(limit).Select(row => row.Read()).OfType<ListedRun>()];
 
@@ -109,13 +111,10 @@ public sealed class RunInventory
             where isIncluded(copy) && Matches(copy.TaskType, copy.Audience, copy.Reward)
             select new Row(copy.TimeMs, () => Show(FindExample(copy.Id), reader));
 
-        bool IsTrusted(CopyHeader copy) =>
-            !copy.IsOutline && (copy.Audience.IsPublic ? _directory.In(reader.Scope) : _directory).IsTrusted(copy.Author, copy.Audience);
-
         // A member's outline would list its run twice.
         bool IsFromStranger(CopyHeader copy) =>
             copy.Audience.IsPublic
-            && !IsTrusted(copy)
+            && !IsTrusted(copy, reader.Scope)
             && _directory.GetRelation(copy.Author) is var relation
             && relation != PeerRelation.Blocked
             && !(copy.IsOutline && relation == PeerRelation.Member);
@@ -128,6 +127,10 @@ public sealed class RunInventory
         var playbooks = _store.ListTaskTypes(includesConversations: reader.IsReviewer).Concat(_copies.ListTaskTypes());
         return [.. playbooks.Where(key => reader.Scope.Includes(key.Audience)).Select(key => key.TaskType).Distinct().Where(reader.Scope.Allows)];
     }
+
+    /// <summary>Returns whether a copy has the text of a member or of a trusted peer.</summary>
+    internal bool IsTrusted(CopyHeader copy, ProjectScope scope) =>
+        !copy.IsOutline && (copy.Audience.IsPublic ? _directory.In(scope) : _directory).IsTrusted(copy.Author, copy.Audience);
 
     /// <summary>Returns the ID of a task's run. Any other ID is unchanged.</summary>
     internal string ToRunId(string id) => RunKeys.IsTaskId(id) ? _store.FindTaskRun(id, stepId: null) ?? id : id;

@@ -23,6 +23,7 @@ internal sealed class RunMethods(
     PeerActors actors,
     RunEraser eraser,
     RunInventory runs,
+    RunExporter exporter,
     RecallSearch search,
     PlaybookInventory playbooks,
     LessonResults lessons,
@@ -39,6 +40,7 @@ internal sealed class RunMethods(
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.RunsList request, CancellationToken ct) => ListAsync(request, ct)),
+            ApiMethod.Create((Dto.RunsExport request, CancellationToken _) => ExportAsync(request)),
             ApiMethod.Create((Dto.RunsErase request, CancellationToken _) => EraseAsync(request)),
         ];
 
@@ -173,6 +175,19 @@ internal sealed class RunMethods(
         var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
         var found = matches.Trajectories.Select(run => ToApi(new ListedRun(run)));
         return [.. found.Where(run => run.Verdict != "failed" && (run.Trusted || request.IncludePublic)).Take(request.Limit)];
+    }
+
+    private async Task<Dto.RunCasePage> ExportAsync(Dto.RunsExport request)
+    {
+        var page = ApiResults.Require(await exporter.ReadAsync(actors.Scope, request.TaskType, request.Cursor));
+        return new(ApiResults.MapAll(page.Runs, ToCase), page.Next);
+    }
+
+    private static Dto.RunCase ToCase(ExportedRun run)
+    {
+        var rater = run.IsReviewed ? Reviewer : "user";
+        var by = run.Reward is null ? null : rater;
+        return new(run.Input, run.Answer, run.Expected, run.Reward, by, run.Correction, run.TaskType, run.TaskId, run.RunId, run.RecordedAt, run.WorkerRunId);
     }
 
     private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)

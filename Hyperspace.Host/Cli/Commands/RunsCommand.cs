@@ -14,6 +14,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class RunsCommand
 {
     private const int MaxLineLength = 78;
+    private const string NoRuns = "No runs were found. To list the task types, run 'hyperspace playbook status'.";
 
     public static Command Create() =>
         new("runs", "Record, rate and inspect runs: agents' steps for a task.")
@@ -23,6 +24,9 @@ internal static class RunsCommand
                 .With(r => r.Limit, r => r.Offset, r => r.Verdict, r => r.Lesson, r => r.Input, r => r.IncludePublic)
                 .Shows(FormatList),
             Show(),
+            new ApiCommand<RunsExport>("export", "Print all runs and unrated tasks as JSON Lines, which 'hyperspace practice' reads.")
+                .Argument(r => r.TaskType)
+                .Runs(ExportAsync),
             Record(),
             new ApiCommand<LearningFeedback>("rate", "Rate or correct an agent's run, so that its task type learns from it.")
                 .Argument(r => r.RunId, "ID", "The run's ID, as shown by 'hyperspace runs list', or a task's ID.")
@@ -76,6 +80,30 @@ internal static class RunsCommand
             );
     }
 
+    private static async Task ExportAsync(CommandContext cli, RunsExport request)
+    {
+        var total = 0;
+        var cases = 0;
+
+        // A rated task precedes its worker's run, which would repeat its case.
+        HashSet<string> workerRuns = [];
+        do
+        {
+            var page = await cli.Api.CallAsync(request, cli.Token);
+            workerRuns.UnionWith(page.Runs.Select(run => run.WorkerRunId).OfType<string>());
+            foreach (var run in page.Runs.Where(run => run.RunId is null || !workerRuns.Contains(run.RunId)))
+            {
+                Print.Verbatim(Print.ToJson(run));
+                total++;
+                cases += run.Expected is null ? 0 : 1;
+            }
+
+            request = request with { Cursor = page.Next };
+        } while (request.Cursor is not null);
+
+        Print.Notices(total == 0 ? NoRuns : $"Runs exported: {total}. 'hyperspace practice' reads those that a reviewer accepted or corrected: {cases}.");
+    }
+
     // The peer validates the range, and explains any other text.
     /// <summary>Reads a reward: true, false or a number.</summary>
     public static JsonNode ParseReward(string text) =>
@@ -86,8 +114,7 @@ internal static class RunsCommand
             _ => text,
         };
 
-    private static string FormatList(IReadOnlyList<Run> runs) =>
-        runs.Count == 0 ? "No runs were found. To list the task types, run 'hyperspace playbook status'." : string.Join("\n\n", runs.Select(FormatSummary));
+    private static string FormatList(IReadOnlyList<Run> runs) => runs.Count == 0 ? NoRuns : string.Join("\n\n", runs.Select(FormatSummary));
 
     private static string FormatSummary(Run run)
     {
@@ -102,7 +129,8 @@ internal static class RunsCommand
         string[] lines = [run.RunId!, $"{run.TaskType}, {run.Verdict}, {Print.Format(run.RecordedAt)}, from {author}", .. shown.Select(Shorten)];
         return string.Join("\n  ", lines);
 
-        static string Shorten(string line) => line.Length <= MaxLineLength ? line : Truncation.ToLength(line, MaxLineLength - 1) + "…";
+        static string Shorten(string line) =>
+            Terminal.IsOutputRedirected || line.Length <= MaxLineLength ? line : $"{Truncation.GetPrefix(line, MaxLineLength - 1)}…";
     }
 
     private static string FormatFeedback(RunFeedback feedback) =>

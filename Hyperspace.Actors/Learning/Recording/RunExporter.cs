@@ -1,0 +1,159 @@
+using System.Globalization;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>A run, or a completed task that has no run yet. Its reward is null without feedback.</summary>
+public sealed record ExportedRun(string TaskType, string Input, string Answer, DateTimeOffset RecordedAt)
+{
+    /// <summary>The run's ID, or null for a task that has no run.</summary>
+    public string? RunId { get; init; }
+
+    /// <summary>The task's ID, or null if the run is no task.</summary>
+    public string? TaskId { get; init; }
+
+    /// <summary>The ID of the worker's run that received the task's feedback, or null.</summary>
+    public string? WorkerRunId { get; init; }
+
+    /// <summary>The mean reward of the raters who decide, or null.</summary>
+    public double? Reward { get; init; }
+
+    /// <summary>Whether reviewers rated the run. Otherwise only end users did, or nobody.</summary>
+    public bool IsReviewed { get; init; }
+
+    /// <summary>The latest correction of the raters who decide, or null.</summary>
+    public string? Correction { get; init; }
+
+    /// <summary>Whether the text may lack a part, as a member's copy without its tools' results does.</summary>
+    internal bool IsPartial { get; init; }
+
+    /// <summary>The answer that a reviewer accepted, or else their correction. Practice approves what it learns, so end users supply none.</summary>
+    public string? Expected
+    {
+        get
+        {
+            var expected = Verdict.Accepts(Reward) is true ? Answer : Correction;
+            return IsReviewed && !IsPartial && !string.IsNullOrWhiteSpace(Input) && !string.IsNullOrWhiteSpace(expected) ? expected : null;
+        }
+    }
+}
+
+/// <summary>A page of an export, which can be empty, and the cursor of the next page, or null after the last.</summary>
+public sealed record ExportedPage(IReadOnlyList<ExportedRun> Runs, string? Next);
+
+/// <summary>
+/// Pages through the tasks that have no run, this peer's runs, and the copies of trusted peers' runs. In that order, a task that is rated meanwhile is not
+/// missed. This type is thread-safe.
+/// </summary>
+public sealed class RunExporter
+{
+    private const int PageSize = 200;
+    private const int ConcurrentTasks = 16;
+
+    private readonly IRunStore _store;
+    private readonly RunInventory _runs;
+    private readonly RunCopies _copies;
+    private readonly TaskRecorder _tasks;
+
+    internal RunExporter(IRunStore store, RunInventory runs, RunCopies copies, TaskRecorder tasks)
+    {
+        _store = store;
+        _runs = runs;
+        _copies = copies;
+        _tasks = tasks;
+    }
+
+    /// <summary>Returns the page at a cursor, or the first page for null.</summary>
+    public async Task<Reply<ExportedPage>> ReadAsync(ProjectScope scope, string? taskType, string? cursor)
+    {
+        await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return cursor?.Split(':') switch
+        {
+            null => await ReadTasksAsync(scope, taskType, before: null).ConfigureAwait(false),
+            ["tasks", var id] when RunKeys.IsTaskId(id) => await ReadTasksAsync(scope, taskType, new TaskId(id)).ConfigureAwait(false),
+            ["runs", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var before) => ReadRuns(scope, taskType, before),
+            ["copies", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var offset) => ReadCopies(scope, taskType, offset),
+            _ => new Refusal(ErrorCodes.InvalidParams, "Invalid cursor. Pass the 'next' of the previous page, or omit it."),
+        };
+    }
+
+    private async Task<Reply<ExportedPage>> ReadTasksAsync(ProjectScope scope, string? taskType, TaskId? before)
+    {
+        var listed = await _tasks.ListCompletedAsync(scope, before, PageSize).ConfigureAwait(false);
+        if (listed.Value?.Tasks is not { } page)
+        {
+            return listed.Refusal!;
+        }
+
+        // A task without a type of its own can have its worker's.
+        var unrated = page.Where(task => IsWanted(task.TaskType) && _store.FindTaskRun(task.Id.Value, stepId: null) is null);
+        List<ExportedRun> runs = [];
+        foreach (var chunk in unrated.Chunk(ConcurrentTasks))
+        {
+            var replies = await Task.WhenAll(chunk.Select(task => _tasks.ReadAsync(task.Id.Value, stepId: null, scope, isReview: true))).ConfigureAwait(false);
+            if (replies.Select(reply => reply.Refusal).FirstOrDefault(refusal => refusal is { Code: not ErrorCodes.NotFound }) is { } failure)
+            {
+                return failure;
+            }
+
+            runs.AddRange(replies.Select(reply => FromTask(reply.Value)).OfType<ExportedRun>().Where(run => IsWanted(run.TaskType)));
+        }
+
+        return new ExportedPage(runs, page.Count < PageSize ? $"runs:{long.MaxValue}" : $"tasks:{page[^1].Id.Value}");
+
+        bool IsWanted(string? type) => taskType is null || type is null || type == taskType;
+    }
+
+    private ExportedPage ReadRuns(ProjectScope scope, string? taskType, long before)
+    {
+        var page = _store.ListBefore(before, taskType, PageSize);
+
+        // An unrated task stands for its own worker's run.
+        var runs =
+            from run in page
+            where run.IsIn(scope) && run is not { IsConversation: true, Reading: Reading.Paired }
+            let content = _store.FindContent(run.Number)
+            where content is not null
+            select new ExportedRun(run.Playbook.TaskType, content.Run.Input, content.Run.Output, run.RecordedAt)
+            {
+                RunId = content.Id,
+                TaskId = content.TaskId.Length > 0 ? content.TaskId : null,
+                WorkerRunId = content.WorkerRunId.Length > 0 ? content.WorkerRunId : null,
+                Reward = run.Reward,
+                IsReviewed = run.IsReviewed,
+                Correction = run.Corrections.FirstOrDefault(),
+            };
+        return new([.. runs], page.Count < PageSize ? "copies:0" : $"runs:{page[^1].Number}");
+    }
+
+    private ExportedPage ReadCopies(ProjectScope scope, string? taskType, int offset)
+    {
+        var page = _copies.List(taskType).Where(copy => _runs.IsTrusted(copy, scope)).Skip(offset).Take(PageSize).ToList();
+        var runs =
+            from header in page
+            let copy = _runs.FindExample(header.Id)
+            where copy is not null && copy.IsIn(scope) && scope.Allows(copy.TaskType)
+            let text = copy.Parse()
+            select new ExportedRun(copy.TaskType, text.Input, text.Output, TrajectoryMapper.ToView(copy).RecordedAt)
+            {
+                RunId = copy.Id,
+                Reward = copy.Reward,
+                IsReviewed = text.IsReviewed,
+                IsPartial = copy.Exclusion is not null,
+            };
+        return new([.. runs], page.Count < PageSize ? null : $"copies:{offset + PageSize}");
+    }
+
+    private static ExportedRun? FromTask(TaskRun? task) =>
+        task is { Run: { Task: { } recorded } run, EndedAt: { } endedAt }
+            ? new(run.TaskType, Redact(run.Input), Redact(run.Output), endedAt) { TaskId = recorded.TaskId.Value }
+            : null;
+
+    private static string Redact(string? text) => Redactor.Apply(text ?? "", Audience.Private);
+}
