@@ -27,6 +27,9 @@ public sealed record AgentLessons(IReadOnlyList<SelectedLesson> Lessons, LessonE
     /// <summary>The lessons that a task's caller sent, and that the agent does not receive otherwise.</summary>
     public IReadOnlyList<string> Carried { get; init; } = [];
 
+    /// <summary>Returns whether a text starts as <see cref="Format()"/> does.</summary>
+    public static bool IsFormatted(string text) => Array.Exists(Headings, heading => text.StartsWith(heading, StringComparison.Ordinal));
+
     /// <summary>Returns the text for the agent's prompt. Its order does not depend on the task, so that a provider can cache it.</summary>
     public string Format() => Format(Lessons.ExceptBy(Matches.SelectMany(lessons => lessons).Select(lesson => lesson.Entry.Id), lesson => lesson.Entry.Id));
 

@@ -171,10 +171,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         var same = state
             .FindCorrections(Redactor.Apply(lesson.Value.Text, audience))
             .Find(known => known.TaskType == taskType && state.Find(known.LessonId)?.Lesson.In(scope) is { ReplacedBy: null });
-        var source = VisibleText.Sanitize(Redactor.Apply(add.Source, audience));
-        lesson.Value.Source = PlaybookRules.IsValidText(source) ? source : "";
+        lesson.Value.Source = GetSource(add, audience);
         lesson.Value.Replaces.AddRange(same?.Lesson!.Replaces ?? []);
         return Report(lesson.Value, [audience], add.TrajectoryId);
+    }
+
+    private static string GetSource(LessonCommands.Add add, Audience audience)
+    {
+        var source = VisibleText.Sanitize(Redactor.Apply(add.Source, audience));
+        return PlaybookRules.IsValidText(source) ? source : "";
     }
 
     private Reply<LessonEdit> Derive(PlaybookMessages.Derive command)
@@ -331,6 +336,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Union(GetUndoneRewordings(old)).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
+        lesson.Value.Source = GetSource(add, audiences[0]);
         lesson.Value.CorrectedMs = (ulong)(old.FirstLearntAt ?? old.LearntAt ?? now).ToUnixTimeMilliseconds();
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);

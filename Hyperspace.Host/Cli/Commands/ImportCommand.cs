@@ -44,6 +44,10 @@ internal static class ImportCommand
             instructions.ForEach(project => project.PrintPreview());
         }
 
+        var failures = instructions.SelectMany(project => project.Failures).ToList();
+        Print.Notices(failures);
+        cli.ExitCode = failures.Count > 0 ? 1 : 0;
+
         var added = instructions.Sum(project => project.Added.Count);
         var removed = instructions.Sum(project => project.Removed.Count);
         if (added + removed == 0 || !IsConfirmed(cli, options))

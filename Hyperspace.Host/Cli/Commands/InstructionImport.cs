@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
@@ -9,6 +10,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Playbooks;
 using Hyperspace.Host.CodingAgents.Instructions;
 using Hyperspace.Host.Common;
 
@@ -25,6 +27,9 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
 {
     private const string Private = "private";
     private const int PageSize = 1000;
+
+    /// <summary>The reason for each file that could not be read.</summary>
+    public IReadOnlyList<string> Failures { get; init; } = [];
 
     /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
     public static async Task<List<InstructionImport>> PlanAsync(string data, ImportLog log, string? path, string? audience, CancellationToken cancellationToken)
@@ -156,20 +161,22 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     {
         // The tag is part of a lesson's ID, so two projects can have the same rule.
         var tag = TaskTypes.Normalize($"instructions {GitRepository.Find(files.Key)?.Name}");
-        var (wanted, sources, skipped) = ReadLessons(files, tag, getAudience);
+        List<string> failures = [];
+        var (wanted, sources, skipped) = ReadLessons(files, tag, getAudience, failures);
         var known = await ListAllAsync(client, tag, cancellationToken);
         var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
         var stored = known.ToLookup(lesson => GetKey(lesson.Text));
         var added = wanted.Values.Where(add => NeedsAdding(add, stored, log, circle)).ToList();
         var unwanted = known.FindAll(old => old.Author == self && !wanted.ContainsKey(GetKey(old.Text)));
         var removed = unwanted.FindAll(old => old.Source is { } source && (sources.Contains(source) || isDeleted(files.Key, source)));
-        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
+        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped) { Failures = failures };
     }
 
     private static (Dictionary<string, LessonsAdd> Wanted, HashSet<string> Sources, int Skipped) ReadLessons(
         IEnumerable<InstructionFile> files,
         string tag,
-        Func<InstructionFile, string> getAudience
+        Func<InstructionFile, string> getAudience,
+        List<string> failures
     )
     {
         var wanted = new Dictionary<string, LessonsAdd>();
@@ -179,7 +186,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         {
             try
             {
-                var parsed = new MarkdownLessons(file.ReadText(), file.Location);
+                var parsed = new MarkdownLessons(ReadInstructions(file), file.Location);
                 var source = VisibleText.Sanitize(file.Source);
                 var texts = parsed.Lessons.Select(text => Redactor.Apply(text, Audience.Private)).Where(PlaybookRules.IsValidText).ToList();
                 foreach (var text in texts)
@@ -193,14 +200,23 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             }
             catch (Exception e) when (InstructionFile.IsUnreadable(e))
             {
-                Print.Notices(Print.EscapeLine($"Skipped {file.FullName}: {e.Message}"));
+                failures.Add(e is CommandException ? e.Message : $"Cannot read {file.FullName}: {e.Message}");
             }
         }
 
         return (wanted, sources, skipped);
     }
 
-    private static async Task<List<Lesson>> ListAllAsync(ApiClient client, string tag, CancellationToken cancellationToken)
+    private static string ReadInstructions(InstructionFile file)
+    {
+        var text = file.ReadText();
+        return LessonList.IsExport(text) || AgentLessons.IsFormatted(text)
+            ? throw new CommandException($"{file.FullName} is a playbook. Run 'hyperspace playbook import FILE --task-type TYPE'.")
+            : text;
+    }
+
+    /// <summary>Returns a task type's lessons, in all stages.</summary>
+    public static async Task<List<Lesson>> ListAllAsync(ApiClient client, string tag, CancellationToken cancellationToken)
     {
         var known = new List<Lesson>();
         while (await client.CallAsync(new LessonsList(tag, Limit: PageSize, Offset: known.Count), cancellationToken) is { Lessons.Count: > 0 } page)

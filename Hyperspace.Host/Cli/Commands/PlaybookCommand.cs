@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Playbooks;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
@@ -21,6 +22,8 @@ internal static class PlaybookCommand
         {
             Status(),
             new ApiCommand<PlaybookShow>("show", "Print exactly the text that an agent receives.").With(r => r.Tools, r => r.Task).Shows(PrintText),
+            PlaybookFileCommands.Export(),
+            PlaybookFileCommands.Import(),
             Follow(),
             new ApiCommand<PlaybookFreeze>("freeze", "Keep a playbook as it is, or return it to an earlier time, at every member.")
                 .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.CodingAgents.Instructions;
 
@@ -86,16 +87,10 @@ internal sealed record InstructionFile(string FullName, string Root)
         GetMemoryFolders(project).Where(Directory.Exists).SelectMany(folder => Directory.GetFiles(folder, "*.md", new EnumerationOptions()));
 
     /// <summary>Returns whether an exception means that a file cannot be read or parsed.</summary>
-    public static bool IsUnreadable(Exception e) => e is IOException or UnauthorizedAccessException or ArgumentException;
+    public static bool IsUnreadable(Exception e) => e is CommandException or IOException or UnauthorizedAccessException or ArgumentException;
 
     /// <summary>Reads the file. A device or a pipe has no length, and is not opened.</summary>
-    public string ReadText() =>
-        new FileInfo(FullName).Length switch
-        {
-            0 => "",
-            > MaxBytes => throw new IOException($"The file exceeds {MaxBytes} bytes. Split it."),
-            _ => File.ReadAllText(FullName),
-        };
+    public string ReadText() => new FileInfo(FullName).Length == 0 ? "" : UserFile.ReadText(FullName, MaxBytes);
 
     private static bool IsSearched(string folderName) =>
         folderName switch
