@@ -8,6 +8,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Cli.Playbooks;
 using Hyperspace.Host.Cli.Tables;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
@@ -20,7 +21,6 @@ internal sealed class PracticeCommand(CommandContext cli)
 {
     private const int MaxDefaultTests = 200;
     private const int MaxTextBytes = 1 << 20;
-    private const string Bullet = "- ";
 
     private static readonly Argument<FileInfo?> Cases = new("FILE")
     {
@@ -130,7 +130,7 @@ internal sealed class PracticeCommand(CommandContext cli)
 
         var cases = ReadCases();
         var answers = cli.Get(Check) is null ? RecognizeAnswers(cases!) : AnswerKind.Labels;
-        var given = ReadText(Lessons).Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(Bullet, StringComparison.Ordinal)).ToList();
+        List<string> given = cli.Get(Lessons) is { } list ? [.. LessonList.Read(list.FullName).Lessons.Select(lesson => lesson.Text)] : [];
         using var model = cli.Get(Model) is { } url ? await SelectModelAsync(url) : null;
         var solver = new PracticeSolver(ReadText(Prompt), model, CreateCommands());
         Directory.CreateDirectory(cli.Get(Out) ?? ".");
@@ -143,7 +143,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         {
             await using var export = cli.Get(Export) is { } file ? file.CreateText() : TextWriter.Null;
             var api = own?.Api ?? cli.Api;
-            await AddAsync(api, given.Select(line => line[Bullet.Length..]));
+            await AddAsync(api, given);
             report = await MeasureAsync(new(api, session, solver, TaskType, answers, export, cli.Token), cases);
         }
 
@@ -226,9 +226,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         var (training, tests) = Split(cases ?? await loop.ProposeCasesAsync());
         if (!Learns && await loop.ListLessonsAsync() is [])
         {
-            throw new CommandException(
-                $"The playbook '{TaskType}' has no active lesson. Check --task-type, or that each line of --lessons starts with '{Bullet}'."
-            );
+            throw new CommandException($"The playbook '{TaskType}' has no active lesson. Check --task-type, or that --lessons is a Markdown list.");
         }
 
         Print.Notices(loop.DescribePlan(training.Count, tests.Count, cli.Get(Samples)));
@@ -237,7 +235,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         var lessons = await loop.ListLessonsAsync();
         if (Learns)
         {
-            await File.WriteAllLinesAsync(LessonsPath, lessons.Select(lesson => Bullet + lesson), cli.Token);
+            await File.WriteAllLinesAsync(LessonsPath, lessons.Select(LessonList.FormatItem), cli.Token);
         }
 
         var tested = await loop.TestAsync(tests);
