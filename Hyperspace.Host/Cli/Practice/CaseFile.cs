@@ -51,6 +51,8 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
             .ToList();
         if (outputs is [])
         {
+            // 'runs export' also lists the runs that no reviewer accepted or corrected.
+            rows.RemoveAll(row => needsAnswers && row.Cells.ContainsKey("runId") && row.Cells.ContainsKey("expected") && row.Cells["expected"] is null);
             rows.ForEach(row => SplitConversation(row.Cells));
         }
 
