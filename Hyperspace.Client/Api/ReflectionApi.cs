@@ -13,7 +13,7 @@ namespace Hyperspace.Client.Api;
 /// The ID of a job that pays for the model, such as a table's session. The model then reads the corrections of the task type's tasks immediately, whatever
 /// 'reflection-model' is, and outside the day's tokens. The request replaces the job's unanswered one. Requires a person with the owner's token.
 /// </param>
-/// <param name="Retry">Whether to end the job's wait after failed reflections. Set it only in a job's first request, or a failing model is asked forever.</param>
+/// <param name="Retry">Whether to end the job's wait after failed reflections. Set it only until the job has a prompt, or a fault repeats forever.</param>
 [Method("learning.beginReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record LearningBeginReflection(
     string TaskType = "general",

@@ -119,6 +119,9 @@ public sealed class PlaybookInventory
         var versions =
             from at in histories.SelectMany(history => history, (_, version) => version.At).Distinct().Order()
             select (at, histories.SelectMany(history => history.FindLast(version => version.At <= at).Lessons ?? []).Distinct().ToArray());
-        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions], GetProgress(state)) { PromptTokens = TokenCounter.Count(built.Format()) };
+        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions], GetProgress(state))
+        {
+            PromptTokens = TokenCounter.Count(built.Format()),
+        };
     }
 }

@@ -196,7 +196,10 @@ internal sealed class FeedbackProposer(
             return reflection with { Prompt = prompt, AuditedCount = count };
         }
 
-        var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow()) { IsForJob = model.Job is not null };
+        var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow())
+        {
+            IsForJob = model.Job is not null,
+        };
         var unread = rated.FindAll(run => !retries.IsSetAside(run));
         var batches = unread
             .GroupBy(GetKind)

@@ -257,7 +257,12 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
                 var remaining = budget.GetRemaining(request.ReservedShare, now) - promptTokens;
                 var name = $"{lentTo?.Tenant}/{model.Name}";
                 request = request with { MaxTokens = _limits.Choose(name, request.MaxTokens, remaining) };
-                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, promptTokens, now) { Model = name, Budget = budget, Job = model.Job };
+                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, promptTokens, now)
+                {
+                    Model = name,
+                    Budget = budget,
+                    Job = model.Job,
+                };
                 return await OpenAsync(open).ConfigureAwait(false);
             }
         }

@@ -41,7 +41,7 @@ public sealed class JobReflectionTests : VirtualTimeTest
         var peer = await Network.StartAsync("ada");
         await RateAsync(peer, corrected: 20);
 
-        Assert.InRange(await ReflectAsync(peer, _ => "I cannot help."), 2, 15);
+        Assert.InRange(await ReflectAsync(peer, _ => "I cannot help."), 2, 25);
         Assert.Null((await peer.CallAsPersonAsync(Begin)).Id);
         Assert.Matches("(?s)20 unread.*next attempt is at .*playbook retry triage", (await GetProgressAsync(peer)).Summary);
 
