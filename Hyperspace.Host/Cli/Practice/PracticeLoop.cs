@@ -41,6 +41,8 @@ internal sealed class PracticeLoop(
     private const int MaxExamples = 8;
     private const int MaxListedLessons = 1000;
     private const int MaxQueryLength = 16_384;
+    private const int MaxTracedCases = 20;
+    private const string Bullet = "\n- ";
 
     // A round needs a reflection, its audit, and often a count of its accepted runs. A small context needs many more.
     private const int UsualReflections = 3;
@@ -137,7 +139,11 @@ internal sealed class PracticeLoop(
             Print.Notices($"Tested {tested.Count} of {tests.Count} cases.");
         }
 
-        return tested;
+        var broken = tested.Where(test => test is { With.Passed: false, Without.Passed: true, Lessons.Length: > 0 }).Take(MaxTracedCases).ToList();
+        var requests = broken.Sum(test => Math.Ceiling(Math.Log2(test.Lessons.AsSpan().Count(Bullet))));
+        Print.Notices(requests > 0 ? $"Finding the lessons that broke {broken.Count} cases takes up to {requests} more requests." : null);
+        var causes = broken.Zip(await session.MapAsync("Tracing", broken, FindCauseAsync)).DistinctBy(pair => pair.First).ToDictionary();
+        return tested.ConvertAll(test => test with { BrokenBy = causes.GetValueOrDefault(test) });
     }
 
     /// <summary>Returns the active lessons, oldest first.</summary>
@@ -150,11 +156,37 @@ internal sealed class PracticeLoop(
     private async Task<TestedCase> CompareAsync(PracticeTask task)
     {
         var shown = await api.CallAsync(new PlaybookShow(taskType, Tools: [], Truncation.ToLength(task.Text, MaxQueryLength)), cancellationToken);
-        return new(task, await AnswerAsync(shown.Instructions), await AnswerAsync(""));
+        return new(task, await AnswerAsync(task, shown.Instructions), await AnswerAsync(task, "")) { Lessons = shown.Instructions };
+    }
 
-        // Without lessons both keys are equal, so chance cannot show a difference.
-        async Task<AgentResult> AnswerAsync(string lessons) =>
-            await JudgeProseAsync(task, await session.OnceAsync(["test", task, lessons], () => solver.SolveAsync(task, lessons, cancellationToken)));
+    // Without lessons both keys are equal, so chance cannot show a difference.
+    private async Task<AgentResult> AnswerAsync(PracticeTask task, string lessons) =>
+        await JudgeProseAsync(task, await session.OnceAsync(["test", task, lessons], () => solver.SolveAsync(task, lessons, cancellationToken)));
+
+    /// <summary>Bisects a broken case's lessons for the one that makes a right answer wrong. Returns null if an answer could not be judged.</summary>
+    private async Task<string?> FindCauseAsync(TestedCase broken)
+    {
+        // The first part is the heading, so part n is lesson n.
+        var parts = broken.Lessons.Split(Bullet);
+        var right = 0;
+        var wrong = parts.Length - 1;
+        while (wrong - right > 1)
+        {
+            var count = (right + wrong) / 2;
+            switch ((await AnswerAsync(broken.Task, string.Join(Bullet, parts[..(count + 1)]))).Passed)
+            {
+                case true:
+                    right = count;
+                    break;
+                case false:
+                    wrong = count;
+                    break;
+                default:
+                    return null;
+            }
+        }
+
+        return parts[wrong].Split('\n')[0];
     }
 
     private async Task<AgentResult> JudgeProseAsync(PracticeTask task, AgentResult result)

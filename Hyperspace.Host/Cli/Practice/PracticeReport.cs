@@ -1,10 +1,17 @@
 using CsvHelper;
+using Hyperspace.Actors.Learning.Lessons;
 
 namespace Hyperspace.Host.Cli.Practice;
 
 /// <summary>A test case with its two answers.</summary>
 internal sealed record TestedCase(PracticeTask Task, AgentResult With, AgentResult Without)
 {
+    /// <summary>The text of the lessons in the prompt.</summary>
+    public string Lessons { get; init; } = "";
+
+    /// <summary>The lesson that made the answer wrong, or null if the case is not broken or was not traced.</summary>
+    public string? BrokenBy { get; init; }
+
     public string Result =>
         (With.Passed, Without.Passed) switch
         {
@@ -27,6 +34,9 @@ internal sealed record TestedCase(PracticeTask Task, AgentResult With, AgentResu
     }
 }
 
+/// <summary>A lesson, and the lines of the cases that it broke.</summary>
+internal sealed record HarmfulLesson(string Text, IReadOnlyList<int> Lines);
+
 /// <summary>The paired comparison of an agent with and without its lessons.</summary>
 /// <param name="Lessons">The active lessons.</param>
 /// <param name="Learned">The number of cases that taught them, or 0 if an existing playbook was scored.</param>
@@ -47,6 +57,12 @@ internal sealed record PracticeReport(IReadOnlyList<string> Lessons, int Learned
     /// <summary>The number of test answers that the model judged, because they differ from the expected prose.</summary>
     public int ModelJudged { get; init; }
 
+    /// <summary>The estimated mean number of tokens that the lessons add to a prompt.</summary>
+    public int LessonTokens { get; init; }
+
+    /// <summary>The lessons that broke the traced cases, the worst first.</summary>
+    public IReadOnlyList<HarmfulLesson> Harmful { get; init; } = [];
+
     public double Percent => 100.0 * Right / Tested;
 
     public static PracticeReport Count(IReadOnlyList<string> lessons, int learned, IReadOnlyList<TestedCase> cases)
@@ -58,6 +74,15 @@ internal sealed record PracticeReport(IReadOnlyList<string> Lessons, int Learned
             ModelJudged = cases
                 .SelectMany(tested => new[] { tested.With, tested.Without })
                 .Count(answer => answer is { IsModelJudged: true, Passed: not null }),
+            LessonTokens = (int)cases.Select(tested => TokenCounter.Count(tested.Lessons)).DefaultIfEmpty().Average(),
+            Harmful =
+            [
+                .. from tested in cases
+                where tested.BrokenBy is not null
+                group tested.Task.Line by tested.BrokenBy into lesson
+                orderby lesson.Count() descending
+                select new HarmfulLesson(lesson.Key, [.. lesson.Order()]),
+            ],
         };
     }
 
@@ -75,6 +100,8 @@ internal sealed record PracticeReport(IReadOnlyList<string> Lessons, int Learned
             _ => $"No gain beyond noise ({interval}).",
         };
         verdict += ModelJudged > 0 ? $"\nThe model judged {ModelJudged} answers, without knowing which had lessons. Check a few verdicts." : "";
+        verdict += LessonTokens > 0 ? $"\nThe lessons add about {LessonTokens} tokens to each prompt." : "";
+        verdict += string.Concat(Harmful.Select(lesson => $"\nBroke {lesson.Lines.Count} (line {string.Join(", ", lesson.Lines)}): {lesson.Text}"));
         return $"{source}: {Percent:0} % right, against {100.0 * (Right - Fixed + Broken) / Tested:0} % without ({Fixed} fixed, {Broken} broken).\n{verdict}";
     }
 
