@@ -318,7 +318,7 @@ internal static class PeerSettings
             "reflection-tokens",
             Number(0),
             "100000",
-            "The maximum number of tokens per day with which models draw and check lessons, or 0 to use no model",
+            "The maximum number of tokens per day with which models draw and check lessons in the background, or 0 to use no model",
             (o, v) => o with { Learning = o.Learning with { MaxReflectionTokens = v } },
             shared: o => o.Learning.MaxReflectionTokens
         ),
