@@ -36,7 +36,7 @@ internal sealed class PracticeCommand(CommandContext cli)
     private static readonly Option<string?> Sheet = TableFile.CreateSheetOption();
     private static readonly Option<string?> Type = new("--task-type") { Description = "The task type of the lessons (default: the file's name)." };
     private static readonly Option<FileInfo?> Prompt = new("--prompt") { Description = "A file with the agent's system prompt." };
-    private static readonly Option<string?> Model = new("--model") { Description = "The URL of an OpenAI-compatible server." };
+    private static readonly Option<string?> Model = new("--model") { Description = "The URL of an OpenAI-compatible server, or a model of 'models list'." };
     private static readonly Option<string?> ModelName = new("--model-name") { Description = "The model's name (default: the server's only model)." };
     private static readonly Option<string?> KeyVariable = new("--model-key-env")
     {
@@ -166,6 +166,12 @@ internal sealed class PracticeCommand(CommandContext cli)
 
     private Task<PracticeModel> SelectModelAsync(string address)
     {
+        if (!address.Contains("://", StringComparison.Ordinal))
+        {
+            var (peer, token) = cli.Api.Address;
+            return PracticeModel.SelectAsync(new(peer, "v1"), address, token, Timeout, cli.Token);
+        }
+
         var url = ModelEndpointOption.ParseUrl(address) ?? throw CommandException.Usage("Invalid --model: expected a URL such as http://127.0.0.1:11434/v1.");
         var key = ModelKeys.Find(url, cli.Get(KeyVariable), new Settings(cli.Data).ReadModels());
         return PracticeModel.SelectAsync(url, cli.Get(ModelName), key, Timeout, cli.Token);

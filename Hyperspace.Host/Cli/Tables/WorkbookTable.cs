@@ -2,6 +2,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Tables;
 
