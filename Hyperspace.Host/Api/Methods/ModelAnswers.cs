@@ -23,6 +23,9 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
 
     private readonly string _format = terms.Schema is { } json ? $"Reply only with JSON that matches this schema, without other members:\n{json}" : "";
 
+    // JSON mode allows only objects.
+    private readonly ChatResponseFormat? _mode = terms.Schema?.FindMember("properties") is null ? null : ChatResponseFormat.Json;
+
     public ChosenModel Model => model;
 
     /// <summary>Returns a task's result. Every failure is a rejection, because the model's client has already repeated what could succeed.</summary>
@@ -80,7 +83,7 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
             Timeout = TimeSpan.FromMilliseconds(terms.Model.TimeoutMs),
             MaxWait = MaxWait,
             RaisesLimit = true,
-            ResponseFormat = terms.Schema?.FindMember("properties") is null ? null : ChatResponseFormat.Json,
+            ResponseFormat = _mode,
             Routing = new() { Scope = scope, SessionId = task.SessionId.Value },
             OnWait = (fault, _) => report(new(ChosenModel.ToRefusal(fault).ToErrorText(), Waits: true)),
         };

@@ -205,6 +205,12 @@ internal sealed class BatchOptions
             throw CommandException.Usage($"{path} is not a JSON Schema. {error} An example: {SchemaExample}");
         }
 
+        // Without a type, any text would match a schema's properties.
+        if (json["properties"] is not null)
+        {
+            json["type"] ??= "object";
+        }
+
         // A sample of an answer is a valid schema, which accepts everything.
         string[] keywords = ["type", "properties", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"];
         return schema.UnenforcedRules switch

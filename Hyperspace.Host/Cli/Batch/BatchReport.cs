@@ -53,6 +53,9 @@ internal sealed class BatchReport(string results, string taskType)
     /// <summary>The cost of rows that the results no longer list.</summary>
     public decimal UnlistedCost { get; set; }
 
+    /// <summary>The part of the budget that is held for payments whose outcome is open.</summary>
+    public decimal Reserved { get; set; }
+
     public int Corrected { get; private set; }
 
     public int Remarked { get; private set; }
@@ -123,6 +126,7 @@ internal sealed class BatchReport(string results, string taskType)
             Older > 0 ? $"Answers from an earlier prompt, model or choice of columns: {Older}. To answer the unreviewed rows again, add --redo." : null,
             Deleted > 0 ? $"Rows that you deleted from the results stay out: {Deleted}. To get them back, rename that file and repeat the command." : null,
             DescribeCost(),
+            Reserved > 0 ? $"{Reserved:0.######} stays reserved until a worker or a lost seller answers. A later repeat updates the costs." : null,
         ];
 
     private static string DescribeLines(List<int> lines) =>

@@ -35,6 +35,19 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
     /// <summary>The ID of a task that is running, or null.</summary>
     public string? RunningTask => _running.Select(running => running.Value).FirstOrDefault();
 
+    /// <summary>Returns a task, or null if it has expired or never reached the peer.</summary>
+    public static async Task<TaskResult?> FindAsync(ApiClient peer, RecursiveGet request, CancellationToken stop)
+    {
+        try
+        {
+            return await peer.CallAsync(request, stop);
+        }
+        catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Lets the running rows finish, and starts no more.</summary>
     public void Stop(string reason) => Interlocked.CompareExchange(ref _stopReason, reason, null);
 
@@ -147,17 +160,7 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
         return journal.Save(attempt);
     }
 
-    private async Task<TaskResult?> FindAsync(Attempt attempt, bool waits)
-    {
-        try
-        {
-            return await api.CallAsync(new RecursiveGet(attempt.TaskId, waits), cancellationToken);
-        }
-        catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
-        {
-            return null;
-        }
-    }
+    private Task<TaskResult?> FindAsync(Attempt attempt, bool waits) => FindAsync(api, new(attempt.TaskId, waits), cancellationToken);
 
     private JsonElement CreateInput(BatchRow row)
     {

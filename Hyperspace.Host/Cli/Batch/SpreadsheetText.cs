@@ -108,6 +108,12 @@ internal static partial class SpreadsheetText
     /// <summary>Returns the times that a text means with the month first, the day first and the year first.</summary>
     private static IEnumerable<DateTime> ReadDates(string text)
     {
+        // The general parser would take the day for a year.
+        if (DateTime.TryParseExact(text, ["d-MMM", "d. MMM"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var day))
+        {
+            yield return day;
+        }
+
         string[] orders = ["$1/$2/$3", "$2/$1/$3", "$2/$3/$1"];
         string[] readings = [text, .. orders.Select(order => NumericDate().Replace(text, date => date.Result(order).Trim('/')))];
         foreach (var reading in readings.Where(reading => reading.Any(char.IsAsciiDigit)))

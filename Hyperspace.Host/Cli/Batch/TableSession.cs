@@ -31,14 +31,36 @@ internal sealed class TableSession(ApiClient api, BatchJournal journal)
         journal.Sync();
     }
 
-    /// <summary>Records the spending on reflections, and ends the session unless a task is still running.</summary>
-    public async Task CloseAsync()
+    /// <summary>Records the spending, and ends the session unless a task is still open. Returns the amount that open tasks have reserved.</summary>
+    public async Task<decimal> CloseAsync(CancellationToken cancellationToken)
     {
-        var session = await api.CallAsync(new StateGet(Id, LastStep, TaskText: false));
-        journal.Save(journal.Table with { Reflection = session.Budget.Spent - session.Tasks.Cost });
-        if (session is { RunningTasks: 0, RunningCalls: 0 })
+        var session = await api.CallAsync(new StateGet(Id, LastStep, TaskText: false), cancellationToken);
+        var table = journal.Table with { Reflection = session.Budget.Spent - session.Tasks.Cost };
+        journal.Save(table);
+        if (session is not { RunningTasks: 0, RunningCalls: 0 })
         {
-            await api.CallAsync(new StateEnd(Id, From: LastStep));
+            return session.Budget.Reserved;
+        }
+
+        if (journal.Attempts.Sum(attempt => attempt.Cost) != table.EarlierSpent - table.EarlierReflection + session.Tasks.Cost)
+        {
+            await UpdateCostsAsync(cancellationToken);
+        }
+
+        await api.CallAsync(new StateEnd(Id, From: LastStep), cancellationToken);
+        return 0;
+    }
+
+    // A seller that was lost during a request settles or refunds it after the row has ended.
+    private async Task UpdateCostsAsync(CancellationToken cancellationToken)
+    {
+        foreach (var attempt in journal.Attempts.Where(attempt => attempt.State != AttemptState.Planned).ToList())
+        {
+            var task = await RowRunner.FindAsync(api, new(attempt.TaskId, ProgressOnly: true), cancellationToken);
+            if (task is not null && attempt.ExpiredCost + task.Spent != attempt.Cost)
+            {
+                journal.Save(attempt with { Cost = attempt.ExpiredCost + task.Spent });
+            }
         }
     }
 

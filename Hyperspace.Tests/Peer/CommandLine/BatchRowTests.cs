@@ -160,7 +160,10 @@ public sealed class BatchRowTests : BatchTest
         var running = Folder.ReportAsync(Peer, 0, [.. options, "1"]);
         await Network.UntilAsync(() => Asked.Count > finished.Count + 30);
         await members[0].KillAsync();
-        await AssertCostsAddUpAsync(await running);
+        var id = $"{(await running)["sessionId"]}";
+        await members[0].StartAsync();
+        await Network.PollAsync(() => Peer.CallAsync(new StateGet(id, From: -1)), session => session.RunningTasks == 0, TimeSpan.FromMinutes(3));
+        await AssertCostsAddUpAsync(await Folder.ReportAsync(Peer, 0, [.. options, "1"]));
 
         Assert.All(finished, row => Assert.Single(Asked, $"{row["task"]}"));
         Assert.All(finished, row => Assert.Contains(Folder.Rows, after => JsonNode.DeepEquals(row, after)));
