@@ -4,7 +4,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Playbooks;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 

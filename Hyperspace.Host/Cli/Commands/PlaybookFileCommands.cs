@@ -5,12 +5,12 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
-using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Playbooks;
 using Hyperspace.Host.Common;
 using Audience = Hyperspace.Contracts.Circles.Audience;
 
-namespace Hyperspace.Host.Cli.Playbooks;
+namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The commands <c>hyperspace playbook export</c> and <c>hyperspace playbook import</c>.</summary>
 internal static class PlaybookFileCommands
