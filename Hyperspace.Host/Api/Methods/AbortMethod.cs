@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Recursive;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Recursive;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Recursive;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>Derives the IDs of tasks that must not start twice.</summary>
 public static class TaskIds
