@@ -441,7 +441,7 @@ internal sealed partial record SessionState
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The operation requires {cost}, but only {Remaining} of the session's {Begun.Max} budget remains. "
-                    + $"Begin a session with a larger budget, or use a cheaper operation."
+                    + "Raise the budget, or use a cheaper operation."
             )
             : null;
     }

@@ -288,6 +288,7 @@ internal static class InvokeCommands
             new("wait reason", tasks.WaitReason),
             new("running calls", session.RunningCalls > 0 ? session.RunningCalls : null),
             new("to stop", session.RunningTasks + session.RunningCalls > 0 ? $"hyperspace session cancel {session.Id}" : null),
+            new("to continue", tasks.Failed + tasks.Canceled > 0 ? $"hyperspace session resume {session.Id}" : null),
             new("started", session.StartedAt),
             new("ended", session.EndedAt),
             new("not shown", session.Steps > session.Trace.Count ? $"{session.Steps - session.Trace.Count} earlier calls" : null),

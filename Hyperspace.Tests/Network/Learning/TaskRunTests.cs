@@ -35,6 +35,22 @@ public sealed class TaskRunTests : TaskLearningTest
         Assert.Equal((true, null), (Guidance[^1].Instructions.Contains("Route to billing"), Guidance[^1].Matches));
     }
 
+    [Fact]
+    public async Task Resumed_task_carries_lessons_and_its_correction_teaches_the_circle()
+    {
+        await Buyer.CallAsPersonAsync(new LessonsAdd("Name okapis in full.", TaskType));
+        var canceled = await Buyer.CallAsync(new RecursiveCancel((await Buyer.CallAsync(Ask() with { Wait = false })).TaskId));
+        await using var worker = await ServeWithMiddlewareAsync(Member);
+        var resumed = await Buyer.CallAsync(new RecursiveResume(canceled.TaskId));
+        Assert.Contains("okapis", Assert.Single(worker.Tasks)["lessons"]!.ToJsonString(), StringComparison.Ordinal);
+
+        await CorrectAsync(resumed);
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        await Desk.LearnAsync(Buyer, Member);
+
+        await Network.PollAsync(() => Member.CallAsync(new LessonsList(TaskType)), page => page.Lessons.Count == 2);
+    }
+
     [ThoroughFact]
     public async Task Erasing_a_tasks_run_ends_the_lesson_of_its_worker_and_keeps_it_out_of_review()
     {
