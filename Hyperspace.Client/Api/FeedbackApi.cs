@@ -63,7 +63,7 @@ public sealed record RunCasePage(IReadOnlyList<RunCase> Runs, string? Next);
 /// <summary>An exported run, which is a case for practice if it has an expected answer.</summary>
 /// <param name="Input">The input.</param>
 /// <param name="Answer">The answer that was given.</param>
-/// <param name="Expected">The answer if a reviewer accepted it, or else a reviewer's correction. Otherwise null.</param>
+/// <param name="Expected">The answer if a reviewer accepted it, or their correction if they failed it. Otherwise null.</param>
 /// <param name="Rating">The reward from 0 to 1, or null without feedback.</param>
 /// <param name="By">The raters who decide: "reviewer" or "user". Null without feedback.</param>
 /// <param name="Correction">Their latest correction, which is the right answer or a remark. Null for another peer's run.</param>

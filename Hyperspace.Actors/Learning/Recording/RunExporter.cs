@@ -12,6 +12,9 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <summary>A run, or a completed task that has no run yet. Its reward is null without feedback.</summary>
 public sealed record ExportedRun(string TaskType, string Input, string Answer, DateTimeOffset RecordedAt)
 {
+    /// <summary>The text between a corrected answer and the reviewer's remark about it.</summary>
+    public const string RemarkSeparator = "\n\nRemark: ";
+
     /// <summary>The run's ID, or null for a task that has no run.</summary>
     public string? RunId { get; init; }
 
@@ -33,12 +36,17 @@ public sealed record ExportedRun(string TaskType, string Input, string Answer, D
     /// <summary>Whether the text may lack a part, as a member's copy without its tools' results does.</summary>
     internal bool IsPartial { get; init; }
 
-    /// <summary>The answer that a reviewer accepted, or else their correction. Practice approves what it learns, so end users supply none.</summary>
+    /// <summary>The answer that a reviewer accepted, or their correction of a failed one. Practice approves what it learns, so end users supply none.</summary>
     public string? Expected
     {
         get
         {
-            var expected = Verdict.Accepts(Reward) is true ? Answer : Correction;
+            var expected = Verdict.Accepts(Reward) switch
+            {
+                true => Answer,
+                false => Correction?.Split(RemarkSeparator)[0],
+                null => null,
+            };
             return IsReviewed && !IsPartial && !string.IsNullOrWhiteSpace(Input) && !string.IsNullOrWhiteSpace(expected) ? expected : null;
         }
     }

@@ -47,6 +47,21 @@ public sealed class RunExportTests : TaskLearningTest
         Assert.Equal([("user", "Use security.", null), ("reviewer", null, "billing")], exported.Select(run => (run.By, run.Correction, run.Expected)));
     }
 
+    [Theory]
+    [InlineData(0, "billing\n\nRemark: It is a fee.", "billing")]
+    [InlineData(0.5, "Check the supplier.", null)]
+    [InlineData(1, "Well done.", "general")]
+    public async Task Remark_is_no_expected_answer(double reward, string correction, string? expected)
+    {
+        await using var worker = await ServeAsync(Buyer);
+        var task = await RunAsync(Ask());
+        await Buyer.CallAsync(new RecursiveRate(task.TaskId, reward, null, correction, "reviewer"));
+
+        var run = Assert.Single(await ExportAsync(Buyer, TaskType));
+
+        Assert.Equal((correction, expected), (run.Correction, run.Expected));
+    }
+
     private static async Task<List<RunCase>> ExportAsync(TestPeer peer, string? taskType)
     {
         List<RunCase> runs = [];
