@@ -1,6 +1,7 @@
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Inference;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Recursive;
 using static Hyperspace.Tests.Inference.ModelClientContractTests;
