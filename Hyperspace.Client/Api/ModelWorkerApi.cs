@@ -56,8 +56,13 @@ public sealed record ModelTrouble(string Error, bool Waits);
 /// <param name="Prompt">The system prompt with which the tasks were answered.</param>
 /// <param name="Retry">Whether to end the wait after failed reflections. Set it only in the first call, or a failing model is asked forever.</param>
 [Method("learning.readCorrections", Allow.Owner, ResultText.Trusted)]
-public sealed record LearningReadCorrections(string TaskType, [MaxLength(128)] string SessionId, ModelChoice Model, [MaxLength(200_000)] string Prompt = "", bool Retry = false)
-    : IRequest<ReflectionStep>;
+public sealed record LearningReadCorrections(
+    string TaskType,
+    [MaxLength(128)] string SessionId,
+    ModelChoice Model,
+    [MaxLength(200_000)] string Prompt = "",
+    bool Retry = false
+) : IRequest<ReflectionStep>;
 
 /// <summary>The outcome of learning.readCorrections.</summary>
 /// <param name="Status">"asked" after a request, "busy" while another model reads the corrections, or "done" if nothing is due.</param>

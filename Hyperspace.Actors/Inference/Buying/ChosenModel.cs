@@ -84,7 +84,9 @@ public sealed class ChosenModel : IDisposable
                 _line.OnStarted();
                 try
                 {
-                    return IsClosed ? throw new OperationCanceledException() : await inner.SendAsync(messages, options, cancellationToken).ConfigureAwait(false);
+                    return IsClosed
+                        ? throw new OperationCanceledException()
+                        : await inner.SendAsync(messages, options, cancellationToken).ConfigureAwait(false);
                 }
                 finally
                 {

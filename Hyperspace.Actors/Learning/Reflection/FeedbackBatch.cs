@@ -26,7 +26,13 @@ internal sealed class FeedbackBatch
     /// <param name="lessons">The playbook's lessons, newest first.</param>
     /// <param name="maxTokens">The prompt's maximum size.</param>
     /// <param name="jobPrompt">The system prompt of a job, whose tasks record none, or null.</param>
-    public FeedbackBatch(IReadOnlyList<RatedRun> due, IReadOnlyList<RatedRun> others, IReadOnlyList<KnownLesson> lessons, int maxTokens, string? jobPrompt = null)
+    public FeedbackBatch(
+        IReadOnlyList<RatedRun> due,
+        IReadOnlyList<RatedRun> others,
+        IReadOnlyList<KnownLesson> lessons,
+        int maxTokens,
+        string? jobPrompt = null
+    )
     {
         First = due[0].Logged;
         var latest = due.Concat(others).OrderByDescending(run => run.Logged.Number).Take(PromptWitnesses).ToList();

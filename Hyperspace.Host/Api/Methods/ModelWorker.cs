@@ -17,7 +17,13 @@ internal sealed class ModelWorker : HandlerActor
     private readonly ModelAnswers _answers;
     private CancellationTokenRegistration _closing;
 
-    public ModelWorker(IActorRef workers, WorkerCommands.Serve serve, ModelAnswers answers, TaskCompletionSource<WorkerRegistered> served, CancellationToken closed)
+    public ModelWorker(
+        IActorRef workers,
+        WorkerCommands.Serve serve,
+        ModelAnswers answers,
+        TaskCompletionSource<WorkerRegistered> served,
+        CancellationToken closed
+    )
     {
         _answers = answers;
         var self = Self;

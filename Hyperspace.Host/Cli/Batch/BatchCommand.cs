@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
@@ -59,7 +60,9 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
     {
         var form = _results.Read();
         await _session.OpenAsync(options.Budget, Print.Shorten(Path.GetFileName(options.InputPath)), cli.Token);
-        await using var connection = options.Model is { } model ? new ModelConnection(api, new(_session.Id, model, options.Prompt, options.Schema, options.AtOnce)) : null;
+        await using var connection = options.Model is { } model
+            ? new ModelConnection(api, new(_session.Id, model, options.Prompt, options.Schema, options.AtOnce))
+            : null;
         var served = connection is null ? null : await connection.Served.WaitAsync(cli.Token);
         var setup = SaveSetup(served, form);
         var rows = BatchRow.Match(options.Input, setup, journal);
@@ -121,7 +124,9 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
     private List<BatchRow> SelectRedone(List<BatchRow> rows, AnswerSetup setup)
     {
         var unreviewed = rows.Take(options.Limit).Where(row => row is { IsDeleted: false, Shown: { Answer: not null, Review: null } }).ToList();
-        var remaining = unreviewed.FindAll(row => row.Attempts[^1] is { State: not (AttemptState.Answered or AttemptState.Failed) } last && last.Setup == setup.Id);
+        var remaining = unreviewed.FindAll(row =>
+            row.Attempts[^1] is { State: not (AttemptState.Answered or AttemptState.Failed) } last && last.Setup == setup.Id
+        );
         var older = unreviewed.FindAll(row => row.Shown!.Setup != setup.Id);
         return remaining.Count + older.Count > 0 ? [.. unreviewed.Intersect(remaining.Concat(older))] : unreviewed;
     }
@@ -163,7 +168,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
         static bool HasChanged(BatchRow row) =>
             row.Attempts.FindAll(attempt => attempt.Answer is not null) is [.., var before, var after]
-            && !JsonNode.DeepEquals(JsonNode.Parse(before.Answer!), JsonNode.Parse(after.Answer!));
+            && !JsonNode.DeepEquals(StrictJson.ParseNode(before.Answer!), StrictJson.ParseNode(after.Answer!));
     }
 
     private IEnumerable<string> DescribeNextStep(List<BatchRow> rows, ServedModel? served)

@@ -46,7 +46,10 @@ internal sealed class BatchOptions
     private static readonly Option<int?> LimitOption = new("--limit") { Description = "Answer only this number of first rows (default: all)." };
     private static readonly Option<bool> RedoOption = new("--redo") { Description = "Answer the unreviewed rows again." };
     private static readonly Option<string?> Out = new("--out") { Description = "The results file (default: FILE with .results before its extension)." };
-    private static readonly Option<int?> AtOnceOption = new("--at-once") { Description = "The maximum number of running rows (default: 8, or 100 for workers)." };
+    private static readonly Option<int?> AtOnceOption = new("--at-once")
+    {
+        Description = "The maximum number of running rows (default: 8, or 100 for workers).",
+    };
     private static readonly Option<string?> Timeout = new("--timeout")
     {
         Description = "The time limit of a model's request, such as 90s (default: 10m), or of a worker's task (default: none while it advances).",
@@ -70,7 +73,15 @@ internal sealed class BatchOptions
             throw CommandException.Usage(fault);
         }
 
-        Input = TableFile.Read(InputPath, new TableOptions { Encoding = Encoding, Sheet = cli.Get(Sheet), IsKnownColumn = cli.Get(InputColumns)!.Contains });
+        Input = TableFile.Read(
+            InputPath,
+            new TableOptions
+            {
+                Encoding = Encoding,
+                Sheet = cli.Get(Sheet),
+                IsKnownColumn = cli.Get(InputColumns)!.Contains,
+            }
+        );
         Inputs = cli.Get(InputColumns) is [_, ..] named ? [.. named.Distinct()] : [.. Input.Columns];
         if (Inputs.Except(Input.Columns).FirstOrDefault() is { } unknown)
         {
@@ -215,7 +226,9 @@ internal sealed class BatchOptions
         string[] keywords = ["type", "properties", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"];
         return schema.UnenforcedRules switch
         {
-            _ when !keywords.Any(json.AsObject().ContainsKey) => throw CommandException.Usage($"{path} has no 'type' or 'properties'. An example: {SchemaExample}"),
+            _ when !keywords.Any(json.AsObject().ContainsKey) => throw CommandException.Usage(
+                $"{path} has no 'type' or 'properties'. An example: {SchemaExample}"
+            ),
             { Count: > 0 } rules => throw CommandException.Usage($"{path} has rules that cannot be checked: {string.Join(", ", rules)}. Remove them."),
             _ => Values.ToElement(json),
         };
@@ -230,7 +243,8 @@ internal sealed class BatchOptions
         {
             not null when PromptPath is null => "A model needs instructions. Pass a file with --prompt.",
             null when _cli.Get(Type) is null && PromptPath is null => "Pass --prompt and --model, or the --type of workers that answer the rows.",
-            not null when _cli.Get(AudienceOption) is not null || _cli.Get(ShareLessons) => "--audience and --share-lessons concern workers. Omit them, or --model.",
+            not null when _cli.Get(AudienceOption) is not null || _cli.Get(ShareLessons) =>
+                "--audience and --share-lessons concern workers. Omit them, or --model.",
             _ when hasUrlOption && !isUrl => "--model-name, --model-key-env and the prices need a URL in --model. Any other model has its own.",
             _ when TaskType == TaskTypes.Default => "The task type 'general' takes no feedback. Pass another with --type.",
             _ when Limit < 1 => "Invalid --limit: expected 1 or more.",
@@ -256,7 +270,9 @@ internal sealed class BatchOptions
         var key = ModelKeys.Find(url, _cli.Get(KeyVariable), new Settings(_cli.Data).ReadModels());
         if (_cli.Get(PriceIn) is null && (key is not null || _cli.Get(PriceOut) is not null))
         {
-            throw CommandException.Usage("The model has no input price, so no budget can apply. Nothing was sent. Pass --price-in and --price-out. They can be 0.");
+            throw CommandException.Usage(
+                "The model has no input price, so no budget can apply. Nothing was sent. Pass --price-in and --price-out. They can be 0."
+            );
         }
 
         return choice with

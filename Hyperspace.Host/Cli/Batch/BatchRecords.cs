@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Cli.Batch;
 
@@ -98,5 +99,5 @@ internal sealed record Attempt(int Number, string Row, string Setup, string Task
     public string? Obstacle { get; init; }
 
     /// <summary>Returns the answer as its reviewer left it.</summary>
-    public JsonNode? GetShownAnswer() => (Review?.Answer ?? Answer) is { } json ? JsonNode.Parse(json) : null;
+    public JsonNode? GetShownAnswer() => (Review?.Answer ?? Answer) is { } json ? StrictJson.ParseNode(json) : null;
 }

@@ -100,7 +100,11 @@ internal sealed class BatchReport(string results, string taskType)
 
     /// <summary>Groups errors that differ only in their values.</summary>
     public void AddFailures(IEnumerable<string> errors) =>
-        Failures.AddRange(errors.GroupBy(FailurePatterns.Get, (_, alike) => new RowFailure(alike.Aggregate(FailurePatterns.Merge), alike.Count())).OrderByDescending(group => group.Count));
+        Failures.AddRange(
+            errors
+                .GroupBy(FailurePatterns.Get, (_, alike) => new RowFailure(alike.Aggregate(FailurePatterns.Merge), alike.Count()))
+                .OrderByDescending(group => group.Count)
+        );
 
     /// <summary>Returns the lines about the reviews and their lessons.</summary>
     public IEnumerable<string?> DescribeLearning() =>

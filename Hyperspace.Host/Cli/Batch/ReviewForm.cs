@@ -49,7 +49,7 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
         var remark = file.Columns.Contains(_columns.Review) ? row.GetText(_columns.Review).Trim() : attempt.Review?.Remark ?? "";
         remark = attempt.Review is { } known && SpreadsheetText.MayBeRewrite(known.Remark, remark) ? known.Remark : remark;
         var parts = _columns.ListAnswer(attempt).ToList();
-        var original = attempt.Answer is null ? null : JsonNode.Parse(attempt.Answer);
+        var original = attempt.Answer is null ? null : StrictJson.ParseNode(attempt.Answer);
         if (parts.TrueForAll(part => string.IsNullOrWhiteSpace(row.GetText(part.Column))))
         {
             // With an error, the row is from before its answer.

@@ -180,7 +180,10 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
         return task.Status switch
         {
             "completed" => attempt with { State = AttemptState.Answered, Answer = task.Output?.GetRawText() ?? "null", Error = null },
-            "input-required" => attempt with { Error = $"The worker asks: {task.Questions[0].Text} Reply with 'hyperspace task answer', and repeat the command." },
+            "input-required" => attempt with
+            {
+                Error = $"The worker asks: {task.Questions[0].Text} Reply with 'hyperspace task answer', and repeat the command.",
+            },
             "canceled" => Fail(attempt, ErrorText.Format(CommandException.CanceledCode, "The task was canceled."), isEarlier),
             _ => Fail(attempt, task.Failures is [var step] ? step.Error : task.Error!, isEarlier),
         };

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
@@ -77,13 +76,13 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
     private static (double Reward, object? Correction) ToRating(Review review)
     {
         var remark = IsAcceptance(review.Remark) ? "" : review.Remark;
-        var answer = review.Answer is null ? null : JsonNode.Parse(review.Answer);
+        var answer = review.Answer is null ? null : StrictJson.ParseNode(review.Answer);
         return (answer, remark) switch
         {
             (null, "") => (review.Remark.Length > 0 ? 1 : Neutral, null),
             (null, _) => (Neutral, remark),
             (_, "") => (0, Values.ToElement(answer)),
-            _ => (0, $"{JsonText.ToCell(answer)}\n\nRemark: {remark}"),
+            _ => (0, $"{JsonText.ToCell(answer)}{ExportedRun.RemarkSeparator}{remark}"),
         };
     }
 
@@ -139,7 +138,10 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
         catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.TooLarge or ErrorCodes.InvalidParams)
         {
             var cause = e.Code == ErrorCodes.NotFound ? "The row's task has expired, or ran on another peer." : e.Message;
-            return reviewed with { Obstacle = review == Review.None ? null : $"{cause} Your text stays in the file. To teach it, use 'hyperspace lessons add'." };
+            return reviewed with
+            {
+                Obstacle = review == Review.None ? null : $"{cause} Your text stays in the file. To teach it, use 'hyperspace lessons add'.",
+            };
         }
     }
 
