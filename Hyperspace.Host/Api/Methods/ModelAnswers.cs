@@ -1,9 +1,7 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Runtime.Models.Chat;
-using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
@@ -14,17 +12,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Turns a task into a model's request, and the model's answer into the task's result. This type is thread-safe.</summary>
-internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel terms, JsonSchema? schema, ProjectScope scope, Action<Dto.ModelTrouble> report)
+internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel terms, AnswerSchema? schema, ProjectScope scope, Action<Dto.ModelTrouble> report)
 {
     /// <summary>The time for which a request waits while its model is busy.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
     private const int MaxAttempts = 2;
-
-    private readonly string _format = terms.Schema is { } json ? $"Reply only with JSON that matches this schema, without other members:\n{json}" : "";
-
-    // JSON mode allows only objects.
-    private readonly ChatResponseFormat? _mode = terms.Schema?.FindMember("properties") is null ? null : ChatResponseFormat.Json;
 
     public ChosenModel Model => model;
 
@@ -71,7 +64,7 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
 
     private List<ChatMessage> CreateMessages(TaskAssigned task)
     {
-        string[] parts = [terms.Prompt, _format, AgentLessons.FormatConventions(task.Lessons?.Texts ?? [])];
+        string[] parts = [terms.Prompt, schema?.Instruction ?? "", AgentLessons.FormatConventions(task.Lessons?.Texts ?? [])];
         var system = string.Join("\n\n", parts.Where(part => part.Length > 0));
         var user = new ChatMessage(ChatRole.User, FormatInput(task.Message));
         return system.Length > 0 ? [new(ChatRole.System, system), user] : [user];
@@ -83,7 +76,9 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
             Timeout = TimeSpan.FromMilliseconds(terms.Model.TimeoutMs),
             MaxWait = MaxWait,
             RaisesLimit = true,
-            ResponseFormat = _mode,
+
+            // JSON mode allows only objects.
+            ResponseFormat = schema is { Members.Length: > 0 } ? ChatResponseFormat.Json : null,
             Routing = new() { Scope = scope, SessionId = task.SessionId.Value },
             OnWait = (fault, _) => report(new(ChosenModel.ToRefusal(fault).ToErrorText(), Waits: true)),
         };
@@ -117,17 +112,8 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
             return (MessagePart.FromText(text).Content, null);
         }
 
-        string? mismatch = null;
-        foreach (var json in AnswerText.ListValues(text))
-        {
-            if (schema.Validate(JsonElement.Parse(json)) is not [var error, ..])
-            {
-                return (json, null);
-            }
-
-            mismatch ??= $"{(error.Path.Length > 0 ? error.Path : "The answer")} {error.Reason.TrimEnd('.')}.";
-        }
-
-        return (null, mismatch);
+        var values = AnswerText.ListValues(text).ToList();
+        var match = values.Find(json => schema.FindMismatch(json) is null);
+        return match is null ? (null, schema.FindMismatch(values[0])) : (match, null);
     }
 }

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Models.Chat;
-using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
@@ -48,10 +47,10 @@ internal sealed class ModelWorkerMethods(
             throw JsonRpcException.BadParams("Serving requires a streaming connection. Call this method on the WebSocket at /ws.");
         }
 
-        JsonSchema? schema = null;
-        if (request.Schema is { } given && !JsonSchema.TryCompile(given.GetRawText(), out schema, out var error))
+        AnswerSchema? schema = null;
+        if (request.Schema is { } given)
         {
-            throw JsonRpcException.BadParams($"Invalid 'schema': {error}");
+            schema = AnswerSchema.Create(StrictJson.ParseNode(given.GetRawText()), out var error) ?? throw JsonRpcException.BadParams($"The 'schema' {error}");
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);

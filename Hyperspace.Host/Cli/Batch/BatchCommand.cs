@@ -14,10 +14,7 @@ namespace Hyperspace.Host.Cli.Batch;
 /// <summary>The <c>hyperspace batch</c> command. Each run reads the reviews in a table's results, learns from them, and answers the unfinished rows.</summary>
 internal sealed class BatchCommand(CommandContext cli, BatchOptions options, BatchJournal journal, ApiClient api)
 {
-    // With fewer reviewed rows, half of them measure nothing.
-    private const int MinMeasuredRows = 20;
-
-    private readonly ResultsFile _results = new(options.ResultsPath, options.Input, journal, options.Encoding);
+    private readonly ResultsFile _results = new(options.ResultsPath, options.Input, journal);
     private readonly TableSession _session = new(api, journal);
     private readonly BatchReport _report = new(Path.GetRelativePath(Terminal.Folder, options.ResultsPath), options.TaskType);
 
@@ -61,7 +58,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         var form = _results.Read();
         await _session.OpenAsync(options.Budget, Print.Shorten(Path.GetFileName(options.InputPath)), cli.Token);
         await using var connection = options.Model is { } model
-            ? new ModelConnection(api, new(_session.Id, model, options.Prompt, options.Schema, options.AtOnce))
+            ? new ModelConnection(api, new(_session.Id, model, options.Prompt, options.Schema?.Json, options.AtOnce))
             : null;
         var served = connection is null ? null : await connection.Served.WaitAsync(cli.Token);
         var setup = SaveSetup(served, form);
@@ -100,8 +97,8 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
     private AnswerSetup SaveSetup(ServedModel? served, ReviewForm? form)
     {
-        var id = BatchJournal.Hash(options.TaskType, served?.Name, options.Prompt, options.Schema, options.Inputs.Order(StringComparer.Ordinal));
-        var setup = new AnswerSetup(id, options.Inputs, options.Members);
+        var basis = BatchJournal.Hash(options.TaskType, served?.Name, options.Prompt, options.Schema?.Json);
+        var setup = new AnswerSetup(BatchJournal.Hash(basis, options.Inputs), basis, options.Inputs, options.Schema?.Members ?? []);
         new ResultColumns(journal).Add(setup, options.Input, form?.File);
         journal.Save(setup);
         return setup;
@@ -116,7 +113,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
         // A URL need not list its models again for each request.
         var model = options.Model is { Url: not null } ? options.Model with { Name = served!.Name } : options.Model;
-        var teacher = new TableTeacher(api, journal, options.TaskType, _report, cli.Token);
+        var teacher = new TableTeacher(api, journal, options, _report, cli.Token);
         await teacher.LearnAsync(model is null ? null : new(options.TaskType, _session.Id, model, options.Prompt), () => teacher.RateAsync(form, rows));
     }
 
@@ -127,7 +124,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         var remaining = unreviewed.FindAll(row =>
             row.Attempts[^1] is { State: not (AttemptState.Answered or AttemptState.Failed) } last && last.Setup == setup.Id
         );
-        var older = unreviewed.FindAll(row => row.Shown!.Setup != setup.Id);
+        var older = unreviewed.FindAll(row => row.IsOlderThan(setup));
         return remaining.Count + older.Count > 0 ? [.. unreviewed.Intersect(remaining.Concat(older))] : unreviewed;
     }
 
@@ -156,7 +153,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         _report.Rows = wanted.Count;
         _report.Answered = wanted.Count(row => row.HasAnswer);
         _report.New = Math.Max(0, rows.Count(row => row.HasAnswer) - answeredBefore) + answeredAgain.Count;
-        _report.Older = listed.Count(row => row.Shown is { Answer: not null, Review: null } shown && shown.Setup != setup.Id);
+        _report.Older = listed.Count(row => row.Shown is { Answer: not null, Review: null } && row.IsOlderThan(setup));
         _report.Changed = options.Redoes ? answeredAgain.Count(HasChanged) : null;
         _report.Deleted = rows.Count(row => row.IsDeleted);
         var failed = wanted.Where(row => !row.HasAnswer).Concat(redone).Select(row => row.Attempts.LastOrDefault()?.Error);
@@ -183,10 +180,11 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
             yield return "To teach, correct answers in that file, write ok or a remark in its review column, and repeat the command.";
         }
 
-        if (reviewed >= MinMeasuredRows && _report.Corrected > 0)
+        if (reviewed > 1 && _report.Corrected > 0)
         {
             var type = options.TaskType;
             var prompt = options.PromptPath is { } path ? Quote(Path.GetRelativePath(Terminal.Folder, path)) : "FILE";
+            var schema = options.SchemaPath is { } file ? $" --schema {Quote(file)}" : "";
             var model = served switch
             {
                 null => "MODEL",
@@ -194,8 +192,8 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
                 _ => $"{Quote(served.Url)} --model-name {Quote(served.Name)}{options.KeyOption}",
             };
             yield return "To measure the gain, this learns from half of the reviewed rows and tests the other half, outside the table's budget:";
-            yield return $"  hyperspace runs export {type} > {type}.jsonl";
-            yield return $"  hyperspace practice {type}.jsonl --prompt {Print.EscapeLine(prompt)} --model {Print.EscapeLine(model)}";
+            yield return $"  hyperspace runs export {type} > {type}.reviewed.jsonl";
+            yield return $"  hyperspace practice {type}.reviewed.jsonl " + Print.EscapeLine($"--prompt {prompt}{schema} --model {model}");
         }
     }
 }

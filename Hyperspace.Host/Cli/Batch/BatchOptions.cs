@@ -1,9 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Cli.Common;
@@ -20,7 +17,6 @@ internal sealed class BatchOptions
     private const int MaxPromptBytes = 200_000;
     private const int ModelAtOnce = 8;
     private const int WorkersAtOnce = 100;
-    private const string SchemaExample = """{"type": "object", "properties": {"account": {"type": "string"}}, "required": ["account"]}""";
 
     private static readonly Argument<string> Table = new("FILE") { Description = "A table in CSV, TSV, XLSX or JSON Lines. Each row is one task." };
     private static readonly Option<string?> PromptFile = new("--prompt") { Description = "A file with the instructions for every row.", HelpName = "FILE" };
@@ -77,7 +73,7 @@ internal sealed class BatchOptions
             InputPath,
             new TableOptions
             {
-                Encoding = Encoding,
+                Encoding = cli.Get(EncodingOption),
                 Sheet = cli.Get(Sheet),
                 IsKnownColumn = cli.Get(InputColumns)!.Contains,
             }
@@ -99,7 +95,7 @@ internal sealed class BatchOptions
             throw CommandException.Usage($"{PromptPath} is empty. Write the instructions for every row into it.");
         }
 
-        Schema = cli.Get(SchemaFile) is { } file ? ReadSchema(Resolve(file)) : null;
+        Schema = cli.Get(SchemaFile) is { } file ? AnswerSchema.Read(Resolve(file)) : null;
         Model = cli.Get(ModelOption) is { } model ? ReadModel(model) : null;
     }
 
@@ -110,7 +106,7 @@ internal sealed class BatchOptions
 
     public string Prompt { get; }
 
-    public JsonElement? Schema { get; }
+    public AnswerSchema? Schema { get; }
 
     /// <summary>The model, or null if workers answer.</summary>
     public ModelChoice? Model { get; }
@@ -124,8 +120,6 @@ internal sealed class BatchOptions
     public string TaskType =>
         TaskTypes.Normalize(_cli.Get(Type) ?? $"{Path.GetFileName(Path.GetDirectoryName(PromptPath))} {Path.GetFileNameWithoutExtension(PromptPath)}");
 
-    public Encoding? Encoding => _cli.Get(EncodingOption);
-
     public decimal? Budget => _cli.Get(BudgetOption);
 
     public int Limit => _cli.Get(LimitOption) ?? int.MaxValue;
@@ -137,11 +131,10 @@ internal sealed class BatchOptions
     /// <summary>The option that passes the model's key to another command, or nothing.</summary>
     public string KeyOption => _cli.Get(KeyVariable) is { } variable ? $" {KeyVariable.Name} {variable}" : "";
 
-    /// <summary>The members of an answer that get a column each.</summary>
-    public string[] Members =>
-        Schema is { } schema && JsonObject.Create(schema)!["properties"] is JsonObject properties ? [.. properties.Select(property => property.Key)] : [];
-
     private int? TimeoutMs => _cli.Get(Timeout) is { } text ? (int)Durations.Parse(text, TimeSpan.FromDays(1)).TotalMilliseconds : null;
+
+    /// <summary>The schema's file as it was typed, or null.</summary>
+    public string? SchemaPath => _cli.Get(SchemaFile);
 
     public static void AddTo(Command command)
     {
@@ -181,7 +174,7 @@ internal sealed class BatchOptions
             return new("", TaskType, new([new("task", Tool: modelWorker, Tries: 1, TimeoutMs: DayMs)]), sessionId, Reserve: false);
         }
 
-        var plan = Schema is null ? null : new TaskPlan([new("task", TaskType, Output: Schema)]);
+        var plan = Schema is null ? null : new TaskPlan([new("task", TaskType, Output: Schema.Json)]);
         return new(Prompt, TaskType, plan, sessionId, TimeoutMs: TimeoutMs, Audience: _cli.Get(AudienceOption), Reserve: false)
         {
             ShareLessons = _cli.Get(ShareLessons),
@@ -207,32 +200,6 @@ internal sealed class BatchOptions
         };
 
     private static string Resolve(string path) => Path.GetFullPath(path, Terminal.Folder);
-
-    private static JsonElement ReadSchema(string path)
-    {
-        var json = UserFile.ReadJson(path, JsonSchema.MaxBytes);
-        if (!JsonSchema.TryCompile(json?.ToJsonString() ?? "null", out var schema, out var error) || json is not JsonObject)
-        {
-            throw CommandException.Usage($"{path} is not a JSON Schema. {error} An example: {SchemaExample}");
-        }
-
-        // Without a type, any text would match a schema's properties.
-        if (json["properties"] is not null)
-        {
-            json["type"] ??= "object";
-        }
-
-        // A sample of an answer is a valid schema, which accepts everything.
-        string[] keywords = ["type", "properties", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"];
-        return schema.UnenforcedRules switch
-        {
-            _ when !keywords.Any(json.AsObject().ContainsKey) => throw CommandException.Usage(
-                $"{path} has no 'type' or 'properties'. An example: {SchemaExample}"
-            ),
-            { Count: > 0 } rules => throw CommandException.Usage($"{path} has rules that cannot be checked: {string.Join(", ", rules)}. Remove them."),
-            _ => Values.ToElement(json),
-        };
-    }
 
     private string? Validate()
     {

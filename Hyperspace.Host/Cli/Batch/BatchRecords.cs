@@ -35,16 +35,20 @@ internal sealed record TableRecord(string Id)
 }
 
 /// <summary>All that shapes an answer, apart from its row and the lessons.</summary>
-/// <param name="Id">A hash of the type, model, prompt, schema and sent columns.</param>
+/// <param name="Id">A hash of the other members.</param>
+/// <param name="Basis">A hash of the type, model, prompt and schema.</param>
 /// <param name="Inputs">The columns that are sent.</param>
 /// <param name="Members">The answer's members that have a column each. Empty if the answer has one column.</param>
-internal sealed record AnswerSetup(string Id, string[] Inputs, string[] Members);
+internal sealed record AnswerSetup(string Id, string Basis, string[] Inputs, string[] Members);
 
 /// <summary>A person's verdict on an answer.</summary>
 /// <param name="Answer">The corrected answer as JSON, or null if it is unchanged.</param>
 /// <param name="Remark">The text of the review column.</param>
 internal sealed record Review(string? Answer, string Remark)
 {
+    /// <summary>The <see cref="Answer"/> of a row whose answer a person has emptied.</summary>
+    public const string Cleared = "\"\"";
+
     public static readonly Review None = new(null, "");
 }
 

@@ -62,6 +62,9 @@ internal sealed class BatchReport(string results, string taskType)
 
     public int Accepted { get; private set; }
 
+    /// <summary>The number of answers that differ only as a spreadsheet rewrites numbers and dates.</summary>
+    public int Rewritten { get; set; }
+
     public List<string> Lessons { get; } = [];
 
     public long Unread { get; set; }
@@ -116,6 +119,7 @@ internal sealed class BatchReport(string results, string taskType)
             Unread > 0 ? $"Unread corrections: {Unread}. Repeating the command tries again." : null,
             .. Notes.Take(MaxListed).Select(Print.EscapeLine),
             Held > 0 ? $"Lessons that await a person: {Held}. To see and approve them, run 'hyperspace lessons pending'." : null,
+            Rewritten > 0 ? $"Answers in a spreadsheet's own format, such as 7 for 007: {Rewritten}. They are no corrections, unless you add a remark." : null,
             .. UnusedEdits.Select(problem => $"Edits that cannot teach: {problem.Lines.Count}, {DescribeLines(problem.Lines)}. {problem.Reason}"),
         ];
 

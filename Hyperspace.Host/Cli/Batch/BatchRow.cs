@@ -53,22 +53,44 @@ internal sealed class BatchRow
     {
         var earlier = journal.Setups.Values.Select(known => known.Inputs).Where(inputs => !inputs.Except(input.Columns).Any());
         var selections = earlier.Prepend(setup.Inputs).DistinctBy(inputs => BatchJournal.Hash(inputs.Order(StringComparer.Ordinal))).ToList();
+        var hashes = input.Rows.Select(row => FindHash(row.Cells)).ToList();
+
+        // Rows that send equal cells are told apart by their other cells, and only then by their order.
+        var known = journal
+            .Attempts.Where(attempt => attempt.Source is not null)
+            .GroupBy(attempt => (Hash: attempt.Row.Split('.')[0], attempt.Source), attempt => attempt.Row)
+            .ToDictionary(group => group.Key, group => new Queue<string>(group));
+        var keys = input.Rows.Select((row, index) => TakeKnown(row.Cells, hashes[index])).ToList();
+        var taken = keys.OfType<string>().ToHashSet();
         Dictionary<string, int> counts = [];
-        List<BatchRow> rows = [];
-        foreach (var (index, row) in input.Rows.Index())
+        return [.. keys.Select((key, index) => new BatchRow(input, index, key ?? TakeNext(hashes[index]), journal))];
+
+        string FindHash(JsonObject cells)
         {
-            var keys = selections.ConvertAll(inputs => CreateKey(row.Cells, inputs));
-            rows.Add(new(input, index, keys.Find(key => journal.ListAttempts(key).Count > 0) ?? keys[0], journal));
+            var candidates = selections.ConvertAll(inputs => Hash(cells, inputs));
+            return candidates.Find(hash => journal.ListAttempts($"{hash}.1").Count > 0) ?? candidates[0];
         }
 
-        return rows;
+        string? TakeKnown(JsonObject cells, string hash) =>
+            known.Count > 0 && known.TryGetValue((hash, Hash(cells, input.Columns)), out var equal) && equal.TryDequeue(out var key) ? key : null;
 
-        string CreateKey(JsonObject cells, string[] inputs)
+        string TakeNext(string hash)
         {
-            var hash = Hash(cells, inputs);
-            counts[hash] = counts.GetValueOrDefault(hash) + 1;
-            return $"{hash}.{counts[hash]}";
+            string key;
+            do
+            {
+                counts[hash] = counts.GetValueOrDefault(hash) + 1;
+                key = $"{hash}.{counts[hash]}";
+            } while (taken.Contains(key));
+            return key;
         }
+    }
+
+    /// <summary>Returns whether a setup would ask for the shown answer in another way than it was asked.</summary>
+    public bool IsOlderThan(AnswerSetup setup)
+    {
+        var earlier = _journal.Setups[Shown!.Setup];
+        return earlier.Id != setup.Id && (earlier.Basis != setup.Basis || Hash(Cells, earlier.Inputs) != Hash(Cells, setup.Inputs));
     }
 
     /// <summary>Returns a hash of all cells.</summary>

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Cli.Common;
@@ -9,7 +8,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Batch;
 
 /// <summary>Reads and writes a table's results. In a file that a person has saved, it changes only the cells that are outdated and unedited.</summary>
-internal sealed class ResultsFile(string path, TableFile input, BatchJournal journal, Encoding? encoding)
+internal sealed class ResultsFile(string path, TableFile input, BatchJournal journal)
 {
     private const string Unfinished = "No answer yet. Repeat the command.";
     private const string Safe = "The answers are saved, and repeating the command writes them.";
@@ -27,7 +26,7 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
             return null;
         }
 
-        var form = new ReviewForm(TableFile.ReadResults(path, _columns.TaskId, encoding), journal);
+        var form = new ReviewForm(TableFile.ReadResults(path, _columns.TaskId), journal);
         return form.FindMissingColumn() is { } missing
             ? throw CommandException.Usage(
                 $"{Name} has no column '{missing}', so it was neither read nor changed. Restore that column, or rename the file to have it written again."
@@ -162,7 +161,7 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
         var edit = form.Read(saved, attempt);
         var wanted = FormatStatus(row);
         var isBlank = _columns.ListAnswer(attempt).All(part => saved.GetText(part.Column).Length == 0);
-        var isTouched = edit.Review.Answer is not null || edit.IsCleared || (edit.Review.Remark.Length > 0 && !isBlank);
+        var isTouched = edit.Review.Answer is not null || (edit.Review.Remark.Length > 0 && !isBlank);
         if (isTouched)
         {
             // The ID says which answer the person saw.

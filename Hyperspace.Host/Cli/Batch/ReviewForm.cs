@@ -17,16 +17,12 @@ internal sealed record FormRow(int Line, JsonObject Cells, Attempt? Attempt)
 
 /// <summary>What a row of the results says about its answer.</summary>
 /// <param name="Review">The review, which is <see cref="Review.None"/> if there is none.</param>
-/// <param name="IsCleared">Whether the person has emptied the answer.</param>
 /// <param name="IsRewritten">Whether a cell differs only as a spreadsheet would change it.</param>
-internal sealed record Edit(Review Review, bool IsCleared, bool IsRewritten);
+internal sealed record Edit(Review Review, bool IsRewritten);
 
 /// <summary>Reads the results file as a review form. It compares each row with the answer of its own task, so a sorted or outdated copy reads right.</summary>
 internal sealed class ReviewForm(TableFile file, BatchJournal journal)
 {
-    // A date or a number has at most a month's abbreviation, so more letters mean text, which no spreadsheet rewrites.
-    private const int MaxLettersInValue = 3;
-
     private readonly ResultColumns _columns = new(journal);
 
     public TableFile File => file;
@@ -54,7 +50,8 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
         {
             // With an error, the row is from before its answer.
             var hadText = parts.Exists(part => !string.IsNullOrWhiteSpace(JsonText.ToCell(ResultColumns.GetValue(original, part.Member))));
-            return new(new(Answer: null, remark), IsCleared: hadText && row.GetText(_columns.Error).Length == 0, IsRewritten: false);
+            var isCleared = hadText && row.GetText(_columns.Error).Length == 0;
+            return new(new(isCleared ? Review.Cleared : null, remark), IsRewritten: false);
         }
 
         var reviewed = attempt.GetShownAnswer();
@@ -74,7 +71,7 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
             }
 
             // The next save can also rewrite a correction, which must not count again.
-            var value = Shows(earlier, text) ? earlier?.DeepClone() : ToValue(text, before);
+            var value = Shows(earlier, text) ? earlier?.DeepClone() : ToValue(text.Trim(), before, isMember: member is not null);
             isChanged = true;
             if (member is null)
             {
@@ -86,19 +83,27 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
             }
         }
 
-        return new(new(isChanged ? answer?.ToJsonString(JsonText.Plain) : null, remark), IsCleared: false, isRewritten);
+        return new(new(isChanged ? answer?.ToJsonString(JsonText.Plain) : null, remark), isRewritten);
     }
 
     /// <summary>Returns whether a row still shows the text that its task received. An edit, or a sort of only some columns, can change it.</summary>
     public bool ShowsInput(FormRow row, Attempt attempt, BatchRow input) =>
         input
             .GetData(journal.Setups[attempt.Setup])
-            .Where(cell => file.Columns.Contains(cell.Key) && JsonText.ToCell(cell.Value).Count(char.IsLetter) > MaxLettersInValue)
-            .All(cell => Shows(cell.Value, row.GetText(cell.Key)));
+            .Where(cell => file.Columns.Contains(cell.Key) && !IsJsonOf(cell.Value, row.GetText(cell.Key)))
+            .All(cell => !SpreadsheetText.IsCertainlyChanged(file.Fit(JsonText.ToCell(cell.Value)), row.GetText(cell.Key)));
 
-    // A number, a list or an object stays one if the new text allows it.
-    private static JsonNode? ToValue(string text, JsonNode? before) =>
-        before?.GetValueKind() is null or JsonValueKind.String ? text.Trim() : ParseJson(text) ?? text.Trim();
+    // A value keeps its kind if the new text allows it. A comma before three digits could also separate thousands.
+    private static JsonNode? ToValue(string text, JsonNode? before, bool isMember) =>
+        before?.GetValueKind() switch
+        {
+            JsonValueKind.String => text,
+            null when !isMember => text,
+            _ when text.Length == 0 => null,
+            JsonValueKind.Number when text.Split(',') is [_, { Length: not 3 }] => ParseJson(text.Replace(',', '.')) ?? text,
+            _ when bool.TryParse(text, out var flag) => flag,
+            _ => ParseJson(text) ?? text,
+        };
 
     private static bool IsJsonOf(JsonNode? value, string text) => value is JsonObject or JsonArray && JsonNode.DeepEquals(value, ParseJson(text));
 

@@ -9,6 +9,9 @@ internal static partial class SpreadsheetText
     // A spreadsheet keeps 15 digits, and shows about ten of a fraction.
     private const int KeptDigits = 15;
     private const int ShownDigits = 9;
+
+    // A date or a number has at most a month's abbreviation, so more letters mean text, which no spreadsheet rewrites.
+    private const int MaxLettersInValue = 3;
     private const double MaxSerialDate = 2_958_465;
 
     private static readonly string[] TrueWords = ["true", "wahr", "vrai", "verdadero", "vero", "waar", "verdadeiro", "prawda", "истина"];
@@ -22,7 +25,7 @@ internal static partial class SpreadsheetText
     {
         original = Clean(original);
         cell = Clean(cell);
-        if (original == cell || IsSameWord(TrueWords) || IsSameWord(FalseWords))
+        if (original == cell || IsSameWord(TrueWords) || IsSameWord(FalseWords) || (ReadDuration(original) is { } seconds && seconds == ReadDuration(cell)))
         {
             return true;
         }
@@ -32,6 +35,29 @@ internal static partial class SpreadsheetText
         return before.Success && after.Success ? IsSameNumber(before, after) : IsSameDate(original, cell);
 
         bool IsSameWord(string[] words) => words.Contains(original, StringComparer.OrdinalIgnoreCase) && words.Contains(cell, StringComparer.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Returns whether a cell has another value than the original. A number or a date in an unknown format may be the same.</summary>
+    public static bool IsCertainlyChanged(string original, string cell)
+    {
+        var isText = original.Count(char.IsLetter) > MaxLettersInValue || !original.Any(char.IsAsciiDigit);
+        var isKnownFormat = HasSameFormat(original, cell) || Number().IsMatch(cell) || ReadDates(cell).Any();
+        return (isText || isKnownFormat) && !MayBeRewrite(original, cell);
+    }
+
+    private static bool HasSameFormat(string original, string cell) => Digit().Replace(original, "0") == Digit().Replace(cell, "0");
+
+    /// <summary>Returns the seconds of a duration, or null. Two numbers are hours and minutes, unless the second has a fraction.</summary>
+    private static decimal? ReadDuration(string text)
+    {
+        if (!Duration().IsMatch(text))
+        {
+            return null;
+        }
+
+        var parts = text.Replace(',', '.').Split(':').Select(part => decimal.Parse(part, CultureInfo.InvariantCulture)).ToList();
+        var total = parts.Aggregate((sum, part) => (sum * TimeSpan.SecondsPerMinute) + part);
+        return parts.Count == 2 && !text.ContainsAny('.', ',') ? total * TimeSpan.SecondsPerMinute : total;
     }
 
     private static string Clean(string text) => text.Trim().ReplaceLineEndings("\n");
@@ -50,6 +76,17 @@ internal static partial class SpreadsheetText
 
         bool IsRounded(double exact, (double Value, int Digits) shown)
         {
+            // Percentages and prices are shown with two decimals.
+            if (after.Groups["percent"].Success == before.Groups["percent"].Success && after.Groups["digits"].Value is [.., '.' or ',', _, _])
+            {
+                var halfStep = after.Groups["percent"].Success ? 0.005 / 100 : 0.005;
+                var hasUnit = after.Groups["percent"].Success || currency.Length > 0;
+                if (hasUnit && Math.Abs(exact - shown.Value) <= halfStep * (1 + 1e-9))
+                {
+                    return true;
+                }
+            }
+
             var mayBeShortened = after.Groups["exponent"].Success || (shown.Digits >= ShownDigits && !double.IsInteger(shown.Value));
             if (mayBeShortened)
             {
@@ -91,7 +128,7 @@ internal static partial class SpreadsheetText
     private static bool IsSameDate(string original, string cell)
     {
         // Other digits in the same format are a person's, even if they only swap the day and the month.
-        if (Digit().Replace(original, "0") == Digit().Replace(cell, "0"))
+        if (HasSameFormat(original, cell))
         {
             return false;
         }
@@ -127,7 +164,7 @@ internal static partial class SpreadsheetText
 
     [GeneratedRegex(
         @"\A(?:(?<minus>[-(])|\+)?(?<currency>\p{Sc})?\s?(?<minus>-)?(?<digits>[0-9]{1,3}(?:[.,'\s][0-9]{3})+(?:[.,][0-9]+)?|[0-9]*[.,]?[0-9]+|[0-9]+\.)"
-            + @"(?<exponent>[eE][-+]?[0-9]{1,3})?\s?(?:(?<percent>%)|(?<currency>\p{Sc}))?\)?\z"
+            + @"(?<exponent>[eE][-+]?[0-9]{1,3})?\s?(?:(?<percent>%)|(?<currency>\p{Sc}))?(?:\)|(?<minus>-))?\z"
     )]
     private static partial Regex Number();
 
@@ -136,6 +173,9 @@ internal static partial class SpreadsheetText
 
     [GeneratedRegex(@"\A([0-9]{1,2})[-./]([0-9]{1,2})(?:[-./]([0-9]{2,4}))?\.?(?![0-9])")]
     private static partial Regex NumericDate();
+
+    [GeneratedRegex(@"\A[0-9]{1,6}(?::[0-9]{1,2}){1,2}(?:[.,][0-9]{1,9})?\z")]
+    private static partial Regex Duration();
 
     [GeneratedRegex("[0-9]")]
     private static partial Regex Digit();

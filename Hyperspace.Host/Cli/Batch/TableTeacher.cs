@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
@@ -9,12 +10,15 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Host.Cli.Batch;
 
 /// <summary>Rates the tasks whose rows a person has reviewed, and has a model turn the corrections into lessons.</summary>
-internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string taskType, BatchReport report, CancellationToken cancellationToken)
+internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOptions options, BatchReport report, CancellationToken cancellationToken)
 {
     private const double Neutral = 0.5;
     private const int MaxListedLessons = 1000;
     private const int MaxIdleRequests = 20;
-    private const string NoAnswer = "The row has no answer of a worker to correct. Your text stays in the file. To teach it, use 'hyperspace lessons add'.";
+    private const string Mismatch = "The correction does not match the schema:";
+    private const string Unused = "Your text stays in the file. To teach it, use 'hyperspace lessons add'.";
+    private const string OtherInput =
+        "The row's input differs from what its task received. Undo that edit, or a sort of only some columns. To change a row, edit the input.";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
@@ -35,7 +39,8 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
             }
 
             var (line, attempt, edit) = reviewed is [var only] ? only : copies.First();
-            if (edit!.Review != (attempt!.Review ?? Review.None))
+            var isResolved = attempt!.Obstacle?.StartsWith(Mismatch, StringComparison.Ordinal) == true && FindObstacle(attempt, edit!.Review) is null;
+            if (edit!.Review != (attempt.Review ?? Review.None) || isResolved)
             {
                 attempt = journal.Save(await RateAsync(attempt, edit.Review));
             }
@@ -76,7 +81,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
     private static (double Reward, object? Correction) ToRating(Review review)
     {
         var remark = IsAcceptance(review.Remark) ? "" : review.Remark;
-        var answer = review.Answer is null ? null : StrictJson.ParseNode(review.Answer);
+        var answer = review.Answer is null or Review.Cleared ? null : StrictJson.ParseNode(review.Answer);
         return (answer, remark) switch
         {
             (null, "") => (review.Remark.Length > 0 ? 1 : Neutral, null),
@@ -97,33 +102,35 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
 
         var edit = form.Read(row, attempt);
         var isNew = edit.Review != (attempt.Review ?? Review.None);
-        var obstacle = edit switch
+        if (isNew && inputs.TryGetValue(attempt.Row, out var input) && !form.ShowsInput(row, attempt, input))
         {
-            _ when isNew && inputs.TryGetValue(attempt.Row, out var input) && !form.ShowsInput(row, attempt, input) =>
-                "The row's input differs from what its task received. Undo that edit, or a sort of only some columns. To change a row, edit the input.",
-            { IsCleared: true, Review.Remark: "" } => "The answer was emptied. Type the right answer, or a remark.",
-            _ => null,
-        };
-        if (obstacle is not null)
-        {
-            report.AddObstacle(row.Line, obstacle);
+            report.AddObstacle(row.Line, OtherInput);
             return null;
         }
 
-        if (edit is { IsRewritten: true, Review.Remark: "", Review.Answer: null })
-        {
-            report.AddObstacle(row.Line, "The answer differs only as spreadsheets rewrite numbers and dates. If you meant the change, add a remark.");
-        }
-
+        report.Rewritten += edit.IsRewritten && edit.Review == Review.None ? 1 : 0;
         return edit;
     }
 
+    private string? FindObstacle(Attempt attempt, Review review) =>
+        review switch
+        {
+            _ when review == Review.None => null,
+            _ when attempt.Answer is null => $"The row has no answer of a worker to correct. {Unused}",
+            { Answer: Review.Cleared } => review.Remark.Length > 0 && !IsAcceptance(review.Remark)
+                ? null
+                : "The answer was emptied. Type the right one, or a remark.",
+            { Answer: { } answer } when options.Schema?.FindMismatch(attempt.Answer) is null && options.Schema?.FindMismatch(answer) is { } mismatch =>
+                $"{Mismatch} {mismatch} Change either of them.",
+            _ => null,
+        };
+
     private async Task<Attempt> RateAsync(Attempt attempt, Review review)
     {
-        var reviewed = attempt with { Review = review == Review.None ? null : review, Obstacle = null };
-        if (attempt.Answer is null)
+        var reviewed = attempt with { Review = review == Review.None ? null : review, Obstacle = FindObstacle(attempt, review) };
+        if (attempt.Answer is null || reviewed.Obstacle is not null)
         {
-            return reviewed with { Obstacle = review == Review.None ? null : NoAnswer };
+            return reviewed;
         }
 
         // A coding agent may rate a task, but not as a reviewer.
@@ -132,16 +139,13 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
         try
         {
             await api.CallAsync(new RecursiveRate(attempt.TaskId, reward, Correction: correction, By: rater), cancellationToken);
-            report.CountReview(review.Answer is not null, correction is not null, reward == 1);
+            report.CountReview(reward == 0, correction is not null, reward == 1);
             return reviewed;
         }
         catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.TooLarge or ErrorCodes.InvalidParams)
         {
             var cause = e.Code == ErrorCodes.NotFound ? "The row's task has expired, or ran on another peer." : e.Message;
-            return reviewed with
-            {
-                Obstacle = review == Review.None ? null : $"{cause} Your text stays in the file. To teach it, use 'hyperspace lessons add'.",
-            };
+            return reviewed with { Obstacle = review == Review.None ? null : $"{cause} {Unused}" };
         }
     }
 
@@ -187,8 +191,9 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, string t
         }
     }
 
-    private async Task<PlaybookStatus?> GetStatusAsync() => (await api.CallAsync(new PlaybookList(taskType), cancellationToken)).Playbooks?.FirstOrDefault();
+    private async Task<PlaybookStatus?> GetStatusAsync() =>
+        (await api.CallAsync(new PlaybookList(options.TaskType), cancellationToken)).Playbooks?.FirstOrDefault();
 
     private async Task<IReadOnlyList<Lesson>> ListLessonsAsync() =>
-        (await api.CallAsync(new LessonsList(taskType, Status: "active", Limit: MaxListedLessons), cancellationToken)).Lessons;
+        (await api.CallAsync(new LessonsList(options.TaskType, Status: "active", Limit: MaxListedLessons), cancellationToken)).Lessons;
 }

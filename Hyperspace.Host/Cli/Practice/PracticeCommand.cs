@@ -36,6 +36,7 @@ internal sealed class PracticeCommand(CommandContext cli)
     private static readonly Option<string?> Sheet = TableFile.CreateSheetOption();
     private static readonly Option<string?> Type = new("--task-type") { Description = "The task type of the lessons (default: the file's name)." };
     private static readonly Option<FileInfo?> Prompt = new("--prompt") { Description = "A file with the agent's system prompt." };
+    private static readonly Option<string?> Schema = new("--schema") { Description = "A file with the JSON Schema of an answer, which follows the prompt." };
     private static readonly Option<string?> Model = new("--model") { Description = "The URL of an OpenAI-compatible server, or a model of 'models list'." };
     private static readonly Option<string?> ModelName = new("--model-name") { Description = "The model's name (default: the server's only model)." };
     private static readonly Option<string?> KeyVariable = new("--model-key-env")
@@ -80,6 +81,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         [
             Type,
             Prompt,
+            Schema,
             Model,
             ModelName,
             KeyVariable,
@@ -132,7 +134,8 @@ internal sealed class PracticeCommand(CommandContext cli)
         var answers = cli.Get(Check) is null ? RecognizeAnswers(cases!) : AnswerKind.Labels;
         List<string> given = cli.Get(Lessons) is { } list ? [.. LessonList.Read(list.FullName).Lessons.Select(lesson => lesson.Text)] : [];
         using var model = cli.Get(Model) is { } url ? await SelectModelAsync(url) : null;
-        var solver = new PracticeSolver(ReadText(Prompt), model, CreateCommands());
+        var format = cli.Get(Schema) is { } schema ? AnswerSchema.Read(schema).Instruction : "";
+        var solver = new PracticeSolver($"{ReadText(Prompt)}\n\n{format}".Trim(), model, CreateCommands());
         Directory.CreateDirectory(cli.Get(Out) ?? ".");
 
         object?[] agent = [solver.SystemPrompt, cli.Get(Model), model?.Name, cli.Get(Agent), cli.Get(Check), solver.Commands?.Folder];

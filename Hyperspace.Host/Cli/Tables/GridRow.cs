@@ -38,4 +38,7 @@ internal sealed record GridRow(int Line, object?[] Cells, bool IsMalformed = fal
 internal sealed record FormattedCell(object Value, double Number, CellFormat Format, bool IsDate = false);
 
 /// <summary>A number format of a workbook. A spreadsheet shows a built-in format, which has an ID below 164, in the user's locale.</summary>
-internal sealed record CellFormat(int Id, string Code);
+internal sealed record CellFormat(int Id, string Code)
+{
+    public static readonly CellFormat Text = new(49, "@");
+}

@@ -146,6 +146,13 @@ internal sealed partial class SheetEditor(WorkbookStyles styles, bool starts1904
         }
 
         var style = cell.Attribute("s")?.Value;
+
+        // In the text format, a code that a person types over this one keeps its zeros.
+        if (value is string and [>= '0' and <= '9', ..] && style is null or "0")
+        {
+            style = styles.GetIndex(CellFormat.Text)?.ToString(CultureInfo.InvariantCulture);
+        }
+
         if (value is FormattedCell formatted)
         {
             var index = styles.GetIndex(formatted.Format);

@@ -2,7 +2,6 @@ using System.Collections;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
@@ -20,7 +19,8 @@ internal sealed record BadRow(int Line, string Reason);
 internal abstract class TableFile
 {
     private const int MaxListedFaults = 10;
-    private const string EncodingRemedy = "Save it as UTF-8 ('CSV UTF-8' in Excel), or name its encoding, as in --encoding windows-1252.";
+    private const string SaveRemedy = "Save it as UTF-8 ('CSV UTF-8' in Excel)";
+    private const string EncodingRemedy = $"{SaveRemedy}, or name its encoding, as in --encoding windows-1252.";
 
     /// <summary>The column names, in the file's order.</summary>
     public abstract IReadOnlyList<string> Columns { get; }
@@ -66,14 +66,12 @@ internal abstract class TableFile
     /// <summary>Reads a file that <see cref="Render"/> wrote and a person may have edited. Cells have the values that were rendered.</summary>
     /// <param name="path">The file.</param>
     /// <param name="keyColumn">A rendered column, which identifies the header and the sheet.</param>
-    /// <param name="encoding">The input's encoding. It applies only if a spreadsheet has converted the file from UTF-8.</param>
     /// <exception cref="CommandException">The file cannot be read, is empty, exceeds a limit, or has a bad header or row.</exception>
-    public static TableFile ReadResults(string path, string keyColumn, Encoding? encoding = null)
+    public static TableFile ReadResults(string path, string keyColumn)
     {
         var bytes = UserFile.ReadBytes(path, TableLimits.MaxResultsBytes);
         var options = new TableOptions
         {
-            Encoding = Utf8.IsValid(bytes) ? null : encoding,
             IsKnownColumn = name => name == keyColumn,
             SkipsUnnamedColumns = true,
             IsRendered = true,
@@ -90,7 +88,7 @@ internal abstract class TableFile
             return new WorkbookTable(path, bytes, WorkbookReader.Read(path, bytes, options), options);
         }
 
-        var text = UserFile.Decode(bytes, path, options.Encoding, EncodingRemedy);
+        var text = UserFile.Decode(bytes, path, options.Encoding, options.IsRendered ? $"{SaveRemedy}." : EncodingRemedy);
         if (Math.Max(text.AsSpan().Count('\n'), text.AsSpan().Count('\r')) > TableLimits.MaxRows)
         {
             throw TooLarge(path, TableLimits.MaxRows, "lines");

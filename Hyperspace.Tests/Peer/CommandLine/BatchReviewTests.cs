@@ -95,6 +95,39 @@ public sealed class BatchReviewTests : BatchTest
     }
 
     [Fact]
+    public async Task Correction_stays_with_its_row_among_rows_that_send_the_same_text()
+    {
+        Folder.Write("week.csv", "id,task\n1,Question 0 about fees.\n2,Question 0 about fees.\n");
+        await RunAsync();
+        Folder.Edit(rows => rows[0]["answer"] = "Use risk.");
+        Folder.Write("week.csv", "id,task\n0,Question 0 about fees.\n2,Question 0 about fees.\n1,Question 0 about fees.\n");
+
+        await RunAsync();
+
+        Assert.Equal(["1", "2", "0"], Folder.Column("id"));
+        Assert.Equal(["Use risk.", "Use general."], Folder.Column("answer")[..2]);
+    }
+
+    [Fact]
+    public async Task Correction_must_match_the_schema_and_may_have_a_decimal_comma()
+    {
+        Folder.Write("schema.json", """{"properties": {"net": {"type": "number"}}}""");
+        Provider.Override = request => new(GetRow(request.Body) is null ? """{"lessons": []}""" : """{"net": 1}""");
+        await RunAsync(0, "--schema", "schema.json");
+        Folder.Edit(rows =>
+        {
+            rows[0]["net"] = "4,5";
+            rows[1]["net"] = "many";
+        });
+
+        var report = await RunAsync(0, "--schema", "schema.json");
+
+        Assert.Equal(1, (int)report["corrected"]!);
+        Assert.Contains("4.5", $"{Provider.Requests.Last()}");
+        Assert.Contains("does not match the schema", $"{Assert.Single(report["unusedEdits"]!.AsArray())!["reason"]}");
+    }
+
+    [Fact]
     public async Task Outdated_copy_that_is_saved_later_corrects_nothing()
     {
         await RunAsync();

@@ -19,6 +19,10 @@ public class SpreadsheetTextTests
     [InlineData("50%", "0.5")]
     [InlineData("$5", "$5.00")]
     [InlineData("(5)", "-5")]
+    [InlineData("12.50-", "-12.5")]
+    [InlineData("12.345%", "12.35%")]
+    [InlineData("37:30", "37:30:00")]
+    [InlineData("45:30.5", "45:30.50")]
     [InlineData("true", "TRUE")]
     [InlineData("false", "FALSCH")]
     [InlineData("2024-01-05", "1/5/2024")]
@@ -52,4 +56,13 @@ public class SpreadsheetTextTests
     [InlineData("March", "May")]
     [InlineData("", "0")]
     public void Changed_value_is_an_edit(string original, string cell) => Assert.False(SpreadsheetText.MayBeRewrite(original, cell));
+
+    [Theory]
+    [InlineData("IT", "DE", true)]
+    [InlineData("007", "8", true)]
+    [InlineData("A-1", "A-2", true)]
+    [InlineData("2024-01-05", "1/6/2024", true)]
+    [InlineData("2024-01-05", "2024年1月5日 (金)", false)]
+    public void Only_an_unknown_format_hides_a_changed_input(string original, string cell, bool isChanged) =>
+        Assert.Equal(isChanged, SpreadsheetText.IsCertainlyChanged(original, cell));
 }

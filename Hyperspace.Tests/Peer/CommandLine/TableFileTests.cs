@@ -107,8 +107,13 @@ public sealed class TableFileTests : IDisposable
     }
 
     [Fact]
-    public void Results_in_utf8_ignore_the_encoding_of_the_input() =>
-        Assert.Equal("é", $"{TableFile.ReadResults(Write("a.csv", "id,answer\n1,é"), "answer", Encoding.Latin1).Rows[0].Cells["answer"]}");
+    public void Results_in_a_code_page_are_refused_without_naming_the_inputs_option()
+    {
+        var path = Write("a.csv", "");
+        File.WriteAllText(path, "id,answer\n1,é", Encoding.Latin1);
+
+        Assert.EndsWith("('CSV UTF-8' in Excel).", Assert.Throws<CommandException>(() => TableFile.ReadResults(path, "answer")).Message);
+    }
 
     [Fact]
     public void Json_keeps_exact_numbers_and_untouched_lines()

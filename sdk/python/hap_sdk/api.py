@@ -153,6 +153,23 @@ class LessonTrigger(Record):
     """Exceptions, such as "--atomic". An action that matches any exception is not stopped."""
 
 
+class ModelChoice(TypedDict, total=False):
+    """A model that the caller uses without sharing it."""
+
+    name: str
+    """A model of models.list, or else of a server on this machine's default ports. With a URL, it defaults to the server's only model."""
+    url: str
+    """The base URL of an OpenAI-compatible server."""
+    key: str
+    """The key for that URL. The peer does not store it."""
+    price_in: Amount
+    """The price of input tokens at that URL, in USDC per million. A key requires it."""
+    price_out: Amount
+    """The price of output tokens, in USDC per million. Defaults to the input price."""
+    timeout_ms: int
+    """The time limit of one request, in milliseconds."""
+
+
 class RunStep(TypedDict, total=False):
     """A step of a run to record. Either name or tool is required."""
 
@@ -1611,6 +1628,15 @@ class ModelCatalog(Record):
     """The models that this peer can use, including its own, with one entry per seller."""
 
 
+class ModelTrouble(Record):
+    """Reports a fault that concerns all requests of a model from recursive.serve_model, such as an outage or an exhausted budget."""
+
+    error: str
+    """The error code and message."""
+    waits: bool
+    """Whether the request is repeated after a wait. Otherwise its task fails."""
+
+
 class Neighbour(Record):
     """A summary of a connected peer."""
 
@@ -1932,6 +1958,8 @@ class PlaybookProgress(Record):
     """The number of corrections that expired unread."""
     tokens: int
     """The tokens that reflection has spent on this UTC day."""
+    is_due: Optional[bool]
+    """Whether the peer's reflection model is about to read the unread runs."""
 
 
 class PlaybookStatus(Record):
@@ -1967,6 +1995,8 @@ class PlaybookStatus(Record):
     """The changes of the active lessons that this peer saw, oldest first."""
     progress: PlaybookProgress
     """This peer's progress with the feedback."""
+    prompt_tokens: Optional[int]
+    """The estimated number of tokens that the active lessons add to each prompt."""
 
 
 class PlaybookText(Record):
@@ -2204,6 +2234,8 @@ class ReflectionRequest(Record):
     """The maximum number of output tokens to request."""
     notice: Optional[str]
     """A message to log for the developer. The peer's first reflection announces the daily limit here."""
+    busy: Optional[bool]
+    """Whether a job gets no prompt because another model is reading the corrections. Ask again in a second."""
 
 
 class ReflectionResult(Record):
@@ -2213,6 +2245,17 @@ class ReflectionResult(Record):
     """The lessons that were saved."""
     rejected: List[str]
     """The reason for each rejection."""
+
+
+class ReflectionStep(Record):
+    """The outcome of learning.read_corrections."""
+
+    status: Literal["asked", "busy", "done"]
+    """"asked" after a request, "busy" while another model reads the corrections, or "done" if nothing is due."""
+    rejected: List[str]
+    """The reasons for which lessons or the answer were discarded."""
+    error: Optional[str]
+    """The code and message of a fault that a further request would have too, or null."""
 
 
 class ReloadedChains(Record):
@@ -2361,6 +2404,42 @@ class Run(Record):
     """The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise."""
 
 
+class RunCase(Record):
+    """An exported run, which is a case for practice if it has an expected answer."""
+
+    input: str
+    """The input."""
+    answer: str
+    """The answer that was given."""
+    expected: Optional[str]
+    """The answer if a reviewer accepted it, or their correction if they failed it. Otherwise null."""
+    rating: Optional[float]
+    """The reward from 0 to 1, or null without feedback."""
+    by: Optional[str]
+    """The raters who decide: "reviewer" or "user". Null without feedback."""
+    correction: Optional[str]
+    """Their latest correction, which is the right answer or a remark. Null for another peer's run."""
+    task_type: str
+    """The task type."""
+    task_id: Optional[str]
+    """The task's ID, or null if this peer did not delegate the run as a task."""
+    run_id: Optional[str]
+    """The run's ID, or null for a task that nobody has rated."""
+    recorded_at: str
+    """The time at which the run was recorded, or else its task ended."""
+    worker_run_id: Optional[str]
+    """The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs."""
+
+
+class RunCasePage(Record):
+    """A page of exported runs."""
+
+    runs: List[RunCase]
+    """The runs. A page before the last can be empty."""
+    next: Optional[str]
+    """The cursor of the next page, or null after the last."""
+
+
 class RunContext(Record):
     """The playbook advice, example runs and notes that an agent should use in its next run."""
 
@@ -2410,6 +2489,17 @@ class RunPreview(Record):
     """The peers that would receive the whole run: "private", "public" or a circle's name."""
     outline: Optional[Run]
     """The outline that the public would receive, or null if none would be published."""
+
+
+class ServedModel(Record):
+    """Confirms that a model is a session's worker."""
+
+    tool_id: str
+    """The worker's tool ID. The same session, model, prompt and schema give the same ID."""
+    name: str
+    """The model's name."""
+    url: Optional[str]
+    """The base URL of the model's server, or null for a model of models.list."""
 
 
 class ServedTaskType(Record):
@@ -2474,7 +2564,7 @@ class SessionSettlement(Record):
 
 
 class SessionTasks(Record):
-    """All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one."""
+    """All tasks of a session, by status. Their subtasks do not count, and a resumed task replaces its earlier attempt."""
 
     total: int
     """The number of tasks."""
@@ -2491,7 +2581,7 @@ class SessionTasks(Record):
     canceled: int
     """The number of canceled tasks."""
     cost: float
-    """The cost of the tasks that have ended, less refunds, in the session's currency."""
+    """The cost of the tasks and attempts that have ended, less refunds, in the session's currency."""
     failures: List[FailureReason]
     """The failed tasks grouped by reason, largest group first."""
     wait_reason: Optional[str]
@@ -2831,7 +2921,7 @@ class TaskResult(TaskOutput):
     budget: float
     """The maximum total cost of the task."""
     spent: float
-    """The amount spent so far, including subtasks."""
+    """The amount spent so far, including subtasks and the tasks that it resumes."""
     started_at: str
     """The time at which the task started."""
     ended_at: Optional[str]
@@ -3334,6 +3424,7 @@ ReflectionResult._records = {"lessons": ReflectedLesson}
 ReviewQueue._records = {"run": Run, "earlier": TurnCalls, "corrections": ReviewedCorrection}
 ReviewedCorrection._records = {"lessons": ReviewedLesson}
 Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback, "turns": AgentTurn}
+RunCasePage._records = {"runs": RunCase}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
 Session._records = {"budget": Budget, "trace": TraceStep, "tasks": SessionTasks}
@@ -3375,6 +3466,7 @@ INPUT_FIELDS: Mapping[str, Mapping[str, Tuple[str, Optional[str]]]] = {
     "JudgedResult": {},
     "LessonExposureInput": {"held_out": ("heldOut", None)},
     "LessonTriggerInput": {},
+    "ModelChoice": {"price_in": ("priceIn", None), "price_out": ("priceOut", None), "timeout_ms": ("timeoutMs", None)},
     "RunStep": {"duration_ms": ("durationMs", None)},
     "StructuredAnswer": {},
     "TaskCallerInput": {"held_out": ("heldOut", None)},
@@ -3466,6 +3558,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "playbook.copy",
         "playbook.freeze",
         "playbook.resume",
+        "playbook.retry",
         "playbook.show",
         "playbook.status",
         "recursive.abort",
@@ -3477,11 +3570,13 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "recursive.progress",
         "recursive.rate",
         "recursive.serve",
+        "recursive.serveModel",
         "reputation.explain",
         "reputation.get",
         "review.next",
         "rpc.discover",
         "runs.erase",
+        "runs.export",
         "runs.list",
         "selfImproving.curriculum",
         "shared.list",

@@ -102,6 +102,7 @@ export const methods = {
   "learning.endReflection": false,
   "learning.feedback": true,
   "learning.follow": true,
+  "learning.readCorrections": false,
   "learning.recall": true,
   "learning.reflect": false,
   "ledger.audit": true,
@@ -162,6 +163,7 @@ export const methods = {
   "playbook.copy": true,
   "playbook.freeze": true,
   "playbook.resume": true,
+  "playbook.retry": true,
   "playbook.show": true,
   "playbook.status": true,
   "recursive.abort": true,
@@ -177,6 +179,7 @@ export const methods = {
   "recursive.resume": false,
   "recursive.run": "idempotencyKey",
   "recursive.serve": true,
+  "recursive.serveModel": true,
   "reputation.explain": true,
   "reputation.get": true,
   "reputation.rate": false,
@@ -184,6 +187,7 @@ export const methods = {
   "review.next": true,
   "rpc.discover": true,
   "runs.erase": true,
+  "runs.export": true,
   "runs.list": true,
   "selfImproving.curriculum": true,
   "selfImproving.recordTrajectory": false,
@@ -199,6 +203,7 @@ export const methods = {
   "state.end": true,
   "state.get": true,
   "state.list": true,
+  "state.resume": false,
   "token.create": false,
   "token.list": true,
   "token.revoke": false,
@@ -315,6 +320,8 @@ export interface Api {
     feedback(params: LearningFeedbackParams, options?: CallOptions): Promise<FeedbackReceipt>
     /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
+    /** Has a model read a task type's corrections, with one request. Repeat the call until nothing is due. */
+    readCorrections(params: LearningReadCorrectionsParams, options?: CallOptions): Promise<ReflectionStep>
     /** Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant. */
     recall(params: LearningRecallParams, options?: CallOptions): Promise<RecalledItem[]>
     /** Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights. */
@@ -453,6 +460,8 @@ export interface Api {
     freeze(params: PlaybookFreezeParams, options?: CallOptions): Promise<PlaybookStatus>
     /** Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person. */
     resume(params: PlaybookResumeParams, options?: CallOptions): Promise<PlaybookStatus>
+    /** Ends the wait after failed reflections, and withdraws the prompts that lent models have not answered. Requires a person. */
+    retry(params: PlaybookRetryParams, options?: CallOptions): Promise<PlaybookStatus>
     /** Returns the text that an agent receives, unless it is held out. Records no delivery. */
     show(params: PlaybookShowParams, options?: CallOptions): Promise<PlaybookText>
     /** Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types. */
@@ -479,12 +488,14 @@ export interface Api {
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
     /** Rates the result of an ended task, as learning.feedback rates a run. Later tasks, also those of the circle, go to the workers with the best ratings. A correction becomes a lesson, which later tasks carry to their workers. */
     rate(params: RecursiveRateParams, options?: CallOptions): Promise<TaskResult>
-    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
+    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. The new task replaces the earlier one in lists and counts, and includes its cost. A task with a denied approval cannot be resumed. */
     resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
     /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
     /** Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered again. */
     serve(params: RecursiveServeParams, options?: CallOptions): Promise<ServedTaskType>
+    /** Makes a model and a prompt the worker of one session's tasks, while this WebSocket is open. Pass the result's tool ID as the worker of recursive.run. The model receives the lessons of each task's type, and each task pays for its own requests. After the connection has closed, running requests finish. */
+    serveModel(params: RecursiveServeModelParams, options?: CallOptions): Promise<ServedModel>
   }
   reputation: {
     /** Returns a peer's reputation together with the evidence behind it. */
@@ -507,6 +518,8 @@ export interface Api {
   runs: {
     /** Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns. */
     erase(params?: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
+    /** Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no cursor. */
+    export(params?: RunsExportParams, options?: CallOptions): Promise<RunCasePage>
     /** Lists the runs of the last 30 days, newest first: this peer's, and those that its circle and trusted peers shared. An agent's token receives no run of the middleware, because those hold end users' words. */
     list(params?: RunsListParams, options?: CallOptions): Promise<Run[]>
   }
@@ -545,6 +558,8 @@ export interface Api {
     get(params: StateGetParams, options?: CallOptions): Promise<Session>
     /** Lists sessions, newest first. */
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
+    /** Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks. Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within its own. A task with a denied approval stays failed, and a token resumes only its own tasks. */
+    resume(params: StateResumeParams, options?: CallOptions): Promise<Session>
   }
   token: {
     /** Creates a token that allows part of this API. No token can register programs, read keys or create tokens. */
@@ -908,6 +923,10 @@ export interface LearningBeginReflectionParams {
   model?: string | null | undefined
   /** Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch. Default: false. */
   background?: boolean | null | undefined
+  /** The ID of a job that pays for the model, such as a table's session. The model then reads the corrections of the task type's tasks immediately, whatever 'reflection-model' is, and outside the day's tokens. The request replaces the job's unanswered one. Requires a person with the owner's token. */
+  job?: string | null | undefined
+  /** Whether to end the job's wait after failed reflections. Set it only until the job has a prompt, or a fault repeats forever. Default: false. */
+  retry?: boolean | null | undefined
 }
 
 /** The parameters of learning.context. */
@@ -976,6 +995,20 @@ export interface LearningFollowParams {
   publisher?: string | null | undefined
   /** Whether to end the subscription to the publisher. Default: false. */
   undo?: boolean | null | undefined
+}
+
+/** The parameters of learning.readCorrections. */
+export interface LearningReadCorrectionsParams {
+  /** The task type. */
+  taskType: string
+  /** The session that pays for the request. */
+  sessionId: string
+  /** The model, which receives the rated tasks of that type. */
+  model: ModelChoice
+  /** The system prompt with which the tasks were answered. Default: "". */
+  prompt?: string | null | undefined
+  /** Whether to end the wait after failed reflections. Set it only in the first call, or a failing model is asked forever. Default: false. */
+  retry?: boolean | null | undefined
 }
 
 /** The parameters of learning.recall. */
@@ -1522,6 +1555,12 @@ export interface PlaybookResumeParams {
   taskType: string
 }
 
+/** The parameters of playbook.retry. */
+export interface PlaybookRetryParams {
+  /** The task type. */
+  taskType: string
+}
+
 /** The parameters of playbook.show. */
 export interface PlaybookShowParams {
   /** The task type. */
@@ -1626,6 +1665,8 @@ export interface RecursiveListParams {
   limit?: number | null | undefined
   /** Returns only tasks with this status. With "failed", each task has its error. */
   status?: "working" | "input-required" | "completed" | "failed" | "canceled" | null | undefined
+  /** Whether to also list the earlier attempts of resumed tasks. Default: false. */
+  includeReplaced?: boolean | null | undefined
 }
 
 /** The parameters of recursive.plan. */
@@ -1696,7 +1737,7 @@ export interface RecursiveRunParams {
   wait?: boolean | null | undefined
   /** Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default: true. */
   share?: boolean | null | undefined
-  /** The idempotency key. A retry with the same key returns the same task, which is not executed or paid again. */
+  /** The idempotency key. A retry with the same key returns the task's latest attempt, which is not executed or paid again. If that attempt has failed or was canceled, and the session's or the task's budget has grown since it began, the task is resumed. The task's budget covers all its attempts. */
   idempotencyKey?: string | null | undefined
   /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any tool by its ID. */
   audience?: string | null | undefined
@@ -1740,6 +1781,20 @@ export interface RecursiveServeParams {
   audience?: string | null | undefined
   /** Whether work for any caller receives your circle's lessons, or your private ones if you have no circle. A result can repeat them to a stranger. By default, work receives only the lessons that its caller may read. A model cannot set this. Default: false. */
   shareLessons?: boolean | null | undefined
+}
+
+/** The parameters of recursive.serveModel. */
+export interface RecursiveServeModelParams {
+  /** The session whose tasks the worker accepts. */
+  sessionId: string
+  /** The model. */
+  model: ModelChoice
+  /** The system prompt. Default: "". */
+  prompt?: string | null | undefined
+  /** The JSON Schema of an answer. The model gets one chance to repair an answer that does not match. */
+  schema?: Record<string, unknown> | null | undefined
+  /** The maximum number of concurrent tasks. Default: 8. */
+  atOnce?: number | null | undefined
 }
 
 /** The parameters of reputation.explain. */
@@ -1796,6 +1851,14 @@ export interface RunsEraseParams {
   id?: string | null | undefined
   /** The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's. */
   taskType?: string | null | undefined
+}
+
+/** The parameters of runs.export. */
+export interface RunsExportParams {
+  /** Selects the runs of this task type. */
+  taskType?: string | null | undefined
+  /** The cursor of the previous page. */
+  cursor?: string | null | undefined
 }
 
 /** The parameters of runs.list. */
@@ -1940,7 +2003,7 @@ export interface StateBeginParams {
   agentId?: string | null | undefined
   /** Arbitrary JSON to store and return with the session. */
   context?: unknown
-  /** The idempotency key. A retry with the same key and parameters returns the existing session. */
+  /** The idempotency key. A retry with the same key and parameters returns the existing session. A repeat with a larger budget raises that session's budget, and reopens the session if it has ended. */
   idempotencyKey?: string | null | undefined
   /** The number of input and output tokens after which model requests are rejected. The default is no limit. */
   maxTokens?: number | null | undefined
@@ -1978,6 +2041,18 @@ export interface StateGetParams {
 export interface StateListParams {
   /** The maximum number of sessions to return. Default: 20. */
   limit?: number | null | undefined
+}
+
+/** The parameters of state.resume. */
+export interface StateResumeParams {
+  /** The session ID. */
+  sessionId: string
+  /** The new total budget. It cannot be lowered below the amount that is spent and reserved. Defaults to the current one. */
+  budget?: number | string | BudgetTerms | null | undefined
+  /** Whether to resume the failed and canceled tasks. If false, the call only reopens the session and sets its budget. Default: true. */
+  tasks?: boolean | null | undefined
+  /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
+  from?: number | null | undefined
 }
 
 /** The parameters of token.create. */
@@ -2364,6 +2439,22 @@ export interface LessonTrigger {
   contains?: string | null | undefined
   /** Exceptions, such as "--atomic". An action that matches any exception is not stopped. */
   unless?: string[] | null | undefined
+}
+
+/** A model that the caller uses without sharing it. */
+export interface ModelChoice {
+  /** A model of models.list, or else of a server on this machine's default ports. With a URL, it defaults to the server's only model. */
+  name?: string | null | undefined
+  /** The base URL of an OpenAI-compatible server. */
+  url?: string | null | undefined
+  /** The key for that URL. The peer does not store it. */
+  key?: string | null | undefined
+  /** The price of input tokens at that URL, in USDC per million. A key requires it. */
+  priceIn?: number | string | null | undefined
+  /** The price of output tokens, in USDC per million. Defaults to the input price. */
+  priceOut?: number | string | null | undefined
+  /** The time limit of one request, in milliseconds. Default: 600000. */
+  timeoutMs?: number | null | undefined
 }
 
 /** A step of a run to record. Either name or tool is required. */
@@ -3704,6 +3795,14 @@ export interface ModelCatalog {
   available: AvailableModel[]
 }
 
+/** Reports a fault that concerns all requests of a model from recursive.serveModel, such as an outage or an exhausted budget. */
+export interface ModelTrouble {
+  /** The error code and message. */
+  error: string
+  /** Whether the request is repeated after a wait. Otherwise its task fails. */
+  waits: boolean
+}
+
 /** A summary of a connected peer. */
 export interface Neighbour {
   /** The peer ID. */
@@ -4004,6 +4103,8 @@ export interface PlaybookProgress {
   skipped: number
   /** The tokens that reflection has spent on this UTC day. */
   tokens: number
+  /** Whether the peer's reflection model is about to read the unread runs. */
+  isDue?: boolean
 }
 
 /** The state of a task type's lessons from feedback, and their measured effect. */
@@ -4038,6 +4139,8 @@ export interface PlaybookStatus {
   changes: PlaybookChange[]
   /** This peer's progress with the feedback. */
   progress: PlaybookProgress
+  /** The estimated number of tokens that the active lessons add to each prompt. */
+  promptTokens?: number
 }
 
 /** An agent's lessons. */
@@ -4254,6 +4357,8 @@ export interface ReflectionRequest {
   maxTokens: number
   /** A message to log for the developer. The peer's first reflection announces the daily limit here. */
   notice: string | null
+  /** Whether a job gets no prompt because another model is reading the corrections. Ask again in a second. */
+  busy?: boolean
 }
 
 /** The curator's decisions about a model's answer. */
@@ -4262,6 +4367,16 @@ export interface ReflectionResult {
   lessons: ReflectedLesson[]
   /** The reason for each rejection. */
   rejected: string[]
+}
+
+/** The outcome of learning.readCorrections. */
+export interface ReflectionStep {
+  /** "asked" after a request, "busy" while another model reads the corrections, or "done" if nothing is due. */
+  status: "asked" | "busy" | "done"
+  /** The reasons for which lessons or the answer were discarded. */
+  rejected: string[]
+  /** The code and message of a fault that a further request would have too, or null. */
+  error: string | null
 }
 
 /** The result of reloading chains.json. */
@@ -4400,6 +4515,40 @@ export interface Run {
   exclusion?: string
 }
 
+/** An exported run, which is a case for practice if it has an expected answer. */
+export interface RunCase {
+  /** The input. */
+  input: string
+  /** The answer that was given. */
+  answer: string
+  /** The answer if a reviewer accepted it, or their correction if they failed it. Otherwise null. */
+  expected: string | null
+  /** The reward from 0 to 1, or null without feedback. */
+  rating: number | null
+  /** The raters who decide: "reviewer" or "user". Null without feedback. */
+  by: string | null
+  /** Their latest correction, which is the right answer or a remark. Null for another peer's run. */
+  correction: string | null
+  /** The task type. */
+  taskType: string
+  /** The task's ID, or null if this peer did not delegate the run as a task. */
+  taskId: string | null
+  /** The run's ID, or null for a task that nobody has rated. */
+  runId: string | null
+  /** The time at which the run was recorded, or else its task ended. */
+  recordedAt: string
+  /** The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs. */
+  workerRunId?: string
+}
+
+/** A page of exported runs. */
+export interface RunCasePage {
+  /** The runs. A page before the last can be empty. */
+  runs: RunCase[]
+  /** The cursor of the next page, or null after the last. */
+  next: string | null
+}
+
 /** The playbook advice, example runs and notes that an agent should use in its next run. */
 export interface RunContext {
   /** The playbook bullets that are relevant to the input. */
@@ -4444,6 +4593,16 @@ export interface RunPreview {
   audience: string
   /** The outline that the public would receive, or null if none would be published. */
   outline: Run | null
+}
+
+/** Confirms that a model is a session's worker. */
+export interface ServedModel {
+  /** The worker's tool ID. The same session, model, prompt and schema give the same ID. */
+  toolId: string
+  /** The model's name. */
+  name: string
+  /** The base URL of the model's server, or null for a model of models.list. */
+  url: string | null
 }
 
 /** Confirms that the caller is registered as a worker. */
@@ -4504,7 +4663,7 @@ export interface SessionSettlement {
   problems: string[]
 }
 
-/** All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one. */
+/** All tasks of a session, by status. Their subtasks do not count, and a resumed task replaces its earlier attempt. */
 export interface SessionTasks {
   /** The number of tasks. */
   total: number
@@ -4520,7 +4679,7 @@ export interface SessionTasks {
   failed: number
   /** The number of canceled tasks. */
   canceled: number
-  /** The cost of the tasks that have ended, less refunds, in the session's currency. */
+  /** The cost of the tasks and attempts that have ended, less refunds, in the session's currency. */
   cost: number
   /** The failed tasks grouped by reason, largest group first. */
   failures: FailureReason[]
@@ -4832,7 +4991,7 @@ export interface TaskResult {
   error: string | null
   /** The maximum total cost of the task. */
   budget: number
-  /** The amount spent so far, including subtasks. */
+  /** The amount spent so far, including subtasks and the tasks that it resumes. */
   spent: number
   /** The time at which the task started. */
   startedAt: string

@@ -526,6 +526,8 @@ class LearningMethods(Methods):
         task_type: Optional[str] = None,
         model: Optional[str] = None,
         background: Optional[bool] = None,
+        job: Optional[str] = None,
+        retry: Optional[bool] = None,
     ) -> api.ReflectionRequest:
         """Returns a prompt that asks an adapter's model for lessons from its own new failures. Send the prompt as one user message
         without tools, and pass the answer to learning.end_reflection. The result has no ID if nothing is new, or if the day's tokens
@@ -535,8 +537,13 @@ class LearningMethods(Methods):
         model: The model name with which the adapter recorded its runs. The prompt contains no other model's runs. Default: .
         background: Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch.
             Default: False.
+        job: The ID of a job that pays for the model, such as a table's session. The model then reads the corrections of the task type's
+            tasks immediately, whatever 'reflection-model' is, and outside the day's tokens. The request replaces the job's unanswered
+            one. Requires a person with the owner's token.
+        retry: Whether to end the job's wait after failed reflections. Set it only until the job has a prompt, or a fault repeats
+            forever. Default: False.
         """
-        params = {"taskType": task_type, "model": model, "background": background}
+        params = {"taskType": task_type, "model": model, "background": background, "job": job, "retry": retry}
         return self._caller.call("learning.beginReflection", params, api.ReflectionRequest)
 
     def context(
@@ -655,6 +662,27 @@ class LearningMethods(Methods):
         """
         params = {"taskType": task_type, "publisher": publisher, "undo": undo}
         return self._caller.call("learning.follow", params, api.FollowedTaskType)
+
+    def read_corrections(
+        self,
+        task_type: str,
+        session_id: str,
+        model: Union[api.ModelChoice, Record],
+        *,
+        prompt: Optional[str] = None,
+        retry: Optional[bool] = None,
+    ) -> api.ReflectionStep:
+        """Has a model read a task type's corrections, with one request. Repeat the call until nothing is due.
+
+        task_type: The task type.
+        session_id: The session that pays for the request.
+        model: The model, which receives the rated tasks of that type.
+        prompt: The system prompt with which the tasks were answered. Default: .
+        retry: Whether to end the wait after failed reflections. Set it only in the first call, or a failing model is asked forever.
+            Default: False.
+        """
+        params = {"taskType": task_type, "sessionId": session_id, "model": to_wire(model, "ModelChoice"), "prompt": prompt, "retry": retry}
+        return self._caller.call("learning.readCorrections", params, api.ReflectionStep)
 
     def recall(
         self,
@@ -1635,6 +1663,14 @@ class PlaybookMethods(Methods):
         params = {"taskType": task_type}
         return self._caller.call("playbook.resume", params, api.PlaybookStatus)
 
+    def retry(self, task_type: str) -> api.PlaybookStatus:
+        """Ends the wait after failed reflections, and withdraws the prompts that lent models have not answered. Requires a person.
+
+        task_type: The task type.
+        """
+        params = {"taskType": task_type}
+        return self._caller.call("playbook.retry", params, api.PlaybookStatus)
+
     def show(
         self,
         task_type: str,
@@ -1802,6 +1838,7 @@ class RecursiveMethods(ServeMixin, Methods):
         before: Optional[str] = None,
         limit: Optional[int] = None,
         status: Optional[Literal["working", "input-required", "completed", "failed", "canceled"]] = None,
+        include_replaced: Optional[bool] = None,
     ) -> List[api.ListedTask]:
         """Lists this peer's tasks, newest first.
 
@@ -1809,8 +1846,9 @@ class RecursiveMethods(ServeMixin, Methods):
         before: The pagination cursor: the ID of the last task on the previous page.
         limit: The maximum number of tasks to return. Default: 100.
         status: Returns only tasks with this status. With "failed", each task has its error.
+        include_replaced: Whether to also list the earlier attempts of resumed tasks. Default: False.
         """
-        params = {"sessionId": session_id, "before": before, "limit": limit, "status": status}
+        params = {"sessionId": session_id, "before": before, "limit": limit, "status": status, "includeReplaced": include_replaced}
         return self._caller.call("recursive.list", params, api.ListedTask)
 
     def plan(self, task: Any, *, audience: Optional[str] = None, folder: Optional[str] = None) -> api.TaskPlan:
@@ -1871,7 +1909,8 @@ class RecursiveMethods(ServeMixin, Methods):
     ) -> api.TaskResult:
         """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other
         steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new
-        task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed.
+        task. If the new task has also failed or was canceled, it is resumed in turn. The new task replaces the earlier one in lists
+        and counts, and includes its cost. A task with a denied approval cannot be resumed.
 
         task_id: The ID of the failed or canceled task.
         session_id: The ID of the session to charge. Defaults to the session of the earlier task.
@@ -1934,7 +1973,9 @@ class RecursiveMethods(ServeMixin, Methods):
             recursive.get. Default: True.
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:
             True.
-        idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
+        idempotency_key: The idempotency key. A retry with the same key returns the task's latest attempt, which is not executed or paid
+            again. If that attempt has failed or was canceled, and the session's or the task's budget has grown since it began, the task
+            is resumed. The task's budget covers all its attempts.
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
             to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
             step of your plan can state its own audience, or name any tool by its ID.
@@ -1983,6 +2024,28 @@ class RecursiveMethods(ServeMixin, Methods):
             "onBehalfOf": on_behalf_of,
         }
         return self._caller.call("recursive.run", params, api.TaskResult)
+
+    def serve_model(
+        self,
+        session_id: str,
+        model: Union[api.ModelChoice, Record],
+        *,
+        prompt: Optional[str] = None,
+        schema: Optional[Mapping[str, Any]] = None,
+        at_once: Optional[int] = None,
+    ) -> api.ServedModel:
+        """Makes a model and a prompt the worker of one session's tasks, while this WebSocket is open. Pass the result's tool ID as the
+        worker of recursive.run. The model receives the lessons of each task's type, and each task pays for its own requests. After
+        the connection has closed, running requests finish.
+
+        session_id: The session whose tasks the worker accepts.
+        model: The model.
+        prompt: The system prompt. Default: .
+        schema: The JSON Schema of an answer. The model gets one chance to repair an answer that does not match.
+        at_once: The maximum number of concurrent tasks. Default: 8.
+        """
+        params = {"sessionId": session_id, "model": to_wire(model, "ModelChoice"), "prompt": prompt, "schema": schema, "atOnce": at_once}
+        return self._caller.call("recursive.serveModel", params, api.ServedModel)
 
 
 class ReputationMethods(Methods):
@@ -2081,6 +2144,16 @@ class RunsMethods(Methods):
         """
         params = {"user": user, "id": id, "taskType": task_type}
         return self._caller.call("runs.erase", params, api.ErasedRuns)
+
+    def export(self, *, task_type: Optional[str] = None, cursor: Optional[str] = None) -> api.RunCasePage:
+        """Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no
+        cursor.
+
+        task_type: Selects the runs of this task type.
+        cursor: The cursor of the previous page.
+        """
+        params = {"taskType": task_type, "cursor": cursor}
+        return self._caller.call("runs.export", params, api.RunCasePage)
 
     def list(
         self,
@@ -2320,7 +2393,8 @@ class StateMethods(Methods):
         budget: The total budget of the session.
         agent_id: The ID of the agent that owns the session.
         context: Arbitrary JSON to store and return with the session.
-        idempotency_key: The idempotency key. A retry with the same key and parameters returns the existing session.
+        idempotency_key: The idempotency key. A retry with the same key and parameters returns the existing session. A repeat with a
+            larger budget raises that session's budget, and reopens the session if it has ended.
         max_tokens: The number of input and output tokens after which model requests are rejected. The default is no limit.
         """
         params = {
@@ -2375,6 +2449,28 @@ class StateMethods(Methods):
         """
         params = {"limit": limit}
         return self._caller.call("state.list", params, api.ListedSession)
+
+    def resume(
+        self,
+        session_id: str,
+        *,
+        budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
+        tasks: Optional[bool] = None,
+        from_: Optional[int] = None,
+    ) -> LiveSession:
+        """Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks.
+        Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within
+        its own. A task with a denied approval stays failed, and a token resumes only its own tasks.
+
+        session_id: The session ID.
+        budget: The new total budget. It cannot be lowered below the amount that is spent and reserved. Defaults to the current one.
+        tasks: Whether to resume the failed and canceled tasks. If false, the call only reopens the session and sets its budget.
+            Default: True.
+        from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
+            0.
+        """
+        params = {"sessionId": session_id, "budget": to_wire(budget, "BudgetTermsInput"), "tasks": tasks, "from": from_}
+        return self._caller.call("state.resume", params, LiveSession)
 
 
 class TokenMethods(Methods):
