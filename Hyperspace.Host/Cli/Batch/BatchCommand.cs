@@ -89,7 +89,17 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         }
 
         _report.Stopped = runner.StopReason is { } reason ? BatchReport.Explain(reason) : null;
-        _results.Write(rows);
+        try
+        {
+            _results.Write(rows);
+        }
+        catch (CommandException)
+        {
+            // A repeat would not report these reviews and lessons again.
+            Print.Notices(_report.DescribeLearning());
+            throw;
+        }
+
         Count(rows, redone, setup, answered);
         cli.ExitCode = _report.Answered == _report.Rows && _report.Stopped is null ? 0 : 1;
         await cli.ReportAsync(_report, [.. _report.DescribeLearning(), .. _report.DescribeRows(), .. DescribeNextStep(rows, served)]);

@@ -17,11 +17,11 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
 
     private string Name => Path.GetFileName(path);
 
-    /// <summary>Returns the file as it is now, or null if it does not exist.</summary>
+    /// <summary>Returns the file as it is now, or null if it is missing or empty.</summary>
     /// <exception cref="CommandException">The file is unreadable, or lacks a column.</exception>
     public ReviewForm? Read()
     {
-        if (!File.Exists(path))
+        if (new FileInfo(path) is not { Exists: true, Length: > 0 })
         {
             return null;
         }

@@ -57,12 +57,18 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
         foreach (var attempt in journal.Attempts.Where(attempt => attempt.State == AttemptState.Sent).ToList())
         {
             var task = await FindAsync(attempt, waits: false);
-            if (task is { Status: "working" or "input-required" } && !IsResumable(attempt))
+            if (task is { EndedAt: null })
             {
+                // The row's turn waits for a task that this command can use.
+                if (IsResumable(attempt))
+                {
+                    continue;
+                }
+
                 await api.CallAsync(new RecursiveCancel(task.TaskId), cancellationToken);
+                task = await FindAsync(attempt, waits: true);
             }
 
-            task = task is { EndedAt: null } ? await FindAsync(attempt, waits: true) : task;
             journal.Save(task is null ? attempt with { State = AttemptState.Stopped } : Record(attempt, task, isEarlier: true));
         }
     }
