@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
@@ -198,7 +199,8 @@ internal static class WorkerInput
     /// </summary>
     public static TaskLineage ParseLineage(string? context)
     {
-        if (context is null || StrictJson.ParseNode(context) is not JsonObject members || members[Lineage] is not JsonObject lineage)
+        // A caller's context can be plain text.
+        if (!StrictJson.LooksLikeJson(context) || StrictJson.TryParseObject(Encoding.UTF8.GetBytes(context!))?[Lineage] is not JsonObject lineage)
         {
             return TaskLineage.None;
         }
