@@ -34,6 +34,9 @@ public sealed record InferenceOptions : ScopedCommand
 
     /// <summary>The audience of the request's text. Only its members may serve the request. The default, public, excludes no seller.</summary>
     public Audience Audience { get; init; } = Audience.Public;
+
+    /// <summary>Whether the caller limits its own retries, so that the session must not report them as a loop in place of their cause.</summary>
+    public bool LimitsRetries { get; init; }
 }
 
 /// <summary>One seller's offer of a model.</summary>

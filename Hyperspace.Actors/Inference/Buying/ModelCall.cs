@@ -36,7 +36,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
         services.Calls,
         options,
         $"{seller.Id}/{seller.Offer.LedgerName}",
-        options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())))
+        options.SessionId is null || options.LimitsRetries ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())))
     );
     private Amount _maxCost;
     private Amount _approved;

@@ -20,7 +20,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
     public static Command Create()
     {
-        var command = new Command("batch", "Answer each row of a table, and learn from the answers that you correct. Repeat the command to continue.");
+        var command = new Command("batch", "Answer each row of a table, and learn from your corrections. Repeat the command to continue.");
         BatchOptions.AddTo(command);
         return command.Runs(async cli =>
         {
@@ -80,8 +80,11 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         }
         catch (OperationCanceledException) when (cli.Token.IsCancellationRequested)
         {
-            var running = cli.IsInterrupted ? await runner.CancelWaitingAsync() : 0;
-            runner.Stop($"The command was canceled{(running > 0 ? $", and {running} running rows still finish" : "")}.");
+            runner.Stop("The command was canceled. Requests that were sent still finish, and a repeat collects their answers.");
+            if (cli.IsInterrupted)
+            {
+                await runner.CancelWaitingAsync();
+            }
         }
         catch (CommandException e)
         {
@@ -124,7 +127,9 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         // A URL need not list its models again for each request.
         var model = options.Model is { Url: not null } ? options.Model with { Name = served!.Name } : options.Model;
         var teacher = new TableTeacher(api, journal, options, _report, cli.Token);
-        await teacher.LearnAsync(model is null ? null : new(options.TaskType, _session.Id, model, options.Prompt), () => teacher.RateAsync(form, rows));
+        await teacher.LearnAsync(model is null ? null : new LearningReadCorrections(options.TaskType, _session.Id, model, options.Prompt), () =>
+            teacher.RateAsync(form, rows)
+        );
     }
 
     /// <summary>Returns the unreviewed rows that have an answer. After an interrupted <c>--redo</c>, it returns only those that remain.</summary>

@@ -48,7 +48,7 @@ internal sealed class BatchOptions
     };
     private static readonly Option<string?> Timeout = new("--timeout")
     {
-        Description = "The time limit of a model's request, such as 90s (default: 10m), or of a worker's task (default: none while it advances).",
+        Description = "The time limit of a model's request or a worker's task, such as 90s (default: 10m for a model, and none while a task advances).",
     };
     private static readonly Option<string?> AudienceOption = new("--audience")
     {

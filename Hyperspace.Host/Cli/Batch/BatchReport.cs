@@ -79,7 +79,7 @@ internal sealed class BatchReport(string results, string taskType)
     /// <summary>Returns an error in the command's terms.</summary>
     public static string Explain(string error) =>
         ErrorText.GetCode(error) == ErrorCodes.BudgetExceeded || error.Contains(ChosenModel.BudgetError, StringComparison.Ordinal)
-            ? "The budget is used up. Repeat the command with a larger --budget, which is the table's total."
+            ? "The rest of the budget does not cover the next request. Repeat the command with a larger --budget, which is the table's total."
             : ErrorText.ToToolsWords(ErrorText.GetCode(error).Length > 0 ? ErrorText.Parse(error).Message : error);
 
     public void CountReview(bool isCorrected, bool hasText, bool isAccepted)

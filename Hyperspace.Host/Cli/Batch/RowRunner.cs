@@ -51,7 +51,7 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
     /// <summary>Lets the running rows finish, and starts no more.</summary>
     public void Stop(string reason) => Interlocked.CompareExchange(ref _stopReason, reason, null);
 
-    /// <summary>Records the tasks that an earlier command left running. It cancels those that this command would not have started.</summary>
+    /// <summary>Records the tasks that an earlier command left running. Of those that it cannot use, it cancels the waiting ones.</summary>
     public async Task CollectAsync()
     {
         foreach (var attempt in journal.Attempts.Where(attempt => attempt.State == AttemptState.Sent).ToList())
@@ -65,7 +65,8 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
                     continue;
                 }
 
-                await api.CallAsync(new RecursiveCancel(task.TaskId), cancellationToken);
+                using var progress = ProgressIndicator.Start("Waiting for the last command's rows");
+                await CancelIfWaitingAsync(task.TaskId, cancellationToken);
                 task = await FindAsync(attempt, waits: true);
             }
 
@@ -101,29 +102,23 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
             async (item, _) => onEnded(item.Attempt, await RunAsync(item.Row, item.Attempt))
         );
 
-    /// <summary>Cancels the tasks that wait for a worker. Returns the number of those that are running, and that the next command collects.</summary>
-    public async Task<int> CancelWaitingAsync()
+    /// <summary>Cancels the tasks that wait for a worker. The next command collects the others.</summary>
+    public async Task CancelWaitingAsync()
     {
         using var timeout = new TimedCancellation(CancelTimeout, RealTime.Clock, CancellationToken.None);
-        var running = 0;
-        foreach (var id in _running.OrderByDescending(task => task.Key).Select(task => task.Value))
+        foreach (var id in _running.ToArray().OrderByDescending(task => task.Key).Select(task => task.Value))
         {
-            try
-            {
-                var task = await api.CallAsync(new RecursiveGet(id, ProgressOnly: true), timeout.Token);
-                running += task is { EndedAt: null, Progress.Running: > 0 } ? 1 : 0;
-                if (task is { EndedAt: null, Progress.Running: 0 })
-                {
-                    await api.CallAsync(new RecursiveCancel(id), timeout.Token);
-                }
-            }
-            catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.Conflict)
-            {
-                // The task never reached the peer, or has just ended.
-            }
+            await CancelIfWaitingAsync(id, timeout.Token);
         }
+    }
 
-        return running;
+    // A running task is paid for, so its answer is worth the wait.
+    private async Task CancelIfWaitingAsync(string taskId, CancellationToken stop)
+    {
+        if (await FindAsync(api, new(taskId, ProgressOnly: true), stop) is { EndedAt: null, Progress.Running: 0 })
+        {
+            await api.CallAsync(new RecursiveCancel(taskId), stop);
+        }
     }
 
     private string GetKey(int number) => $"batch/{journal.Table.Id}/{number}";
@@ -133,7 +128,7 @@ internal sealed class RowRunner(ApiClient api, BatchJournal journal, AnswerSetup
     private async Task<Attempt> RunAsync(BatchRow row, Attempt attempt)
     {
         var isNew = attempt.State == AttemptState.Planned;
-        attempt = journal.Save(attempt with { State = AttemptState.Sent, Route = _route });
+        attempt = journal.Save(attempt with { State = AttemptState.Sent, Route = _route, Error = null });
         _running[attempt.Number] = attempt.TaskId;
         try
         {

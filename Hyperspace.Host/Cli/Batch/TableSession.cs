@@ -1,6 +1,7 @@
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Batch;
@@ -18,6 +19,8 @@ internal sealed class TableSession(ApiClient api, BatchJournal journal)
         var table = journal.Table with { Budget = budget ?? journal.Table.Budget };
         if (table.SessionId is { } id && await FindAsync(id, cancellationToken) is { Budget: var known })
         {
+            // A program can also change the session's budget.
+            table = table with { Budget = budget ?? table.EarlierSpent + known.Max };
             var total = Math.Max(table.Budget - table.EarlierSpent, known.Spent + known.Reserved);
             await api.CallAsync(new StateResume(id, total, Tasks: false, LastStep), cancellationToken);
             journal.Save(table);
@@ -26,7 +29,8 @@ internal sealed class TableSession(ApiClient api, BatchJournal journal)
 
         var reflection = table.EarlierReflection + table.Reflection;
         var spent = reflection + journal.Attempts.Sum(attempt => attempt.Cost);
-        var session = await api.CallAsync(new StateBegin(Math.Max(0, table.Budget - spent), AgentId: $"batch {name}"), cancellationToken);
+        var begin = new StateBegin(Math.Max(0, table.Budget - spent), $"batch {name}", SessionResumer.TableContext);
+        var session = await api.CallAsync(begin, cancellationToken);
         journal.Save(table with { SessionId = session.Id, EarlierSpent = spent, EarlierReflection = reflection, Reflection = 0 });
         journal.Sync();
     }

@@ -41,6 +41,8 @@ public sealed class BatchRowTests : BatchTest
         Assert.InRange((await AssertCostsAddUpAsync(stopped)).Budget.Spent, 0.04m, 0.06m);
         Assert.Contains("--budget", $"{stopped["stopped"]}");
         Assert.Equal(40, Folder.Rows.Count);
+        var resumed = await Cli.RunAsync(null, "session", "resume", $"{stopped["sessionId"]}", "--data", Peer.DataDirectory);
+        Assert.Contains("belongs to a table", resumed.Errors);
 
         var session = await AssertCostsAddUpAsync(await RunAsync(0, [.. Prices, "--budget", "1"]));
 
@@ -167,6 +169,17 @@ public sealed class BatchRowTests : BatchTest
 
         Assert.All(finished, row => Assert.Single(Asked, $"{row["task"]}"));
         Assert.All(finished, row => Assert.Contains(Folder.Rows, after => JsonNode.DeepEquals(row, after)));
+    }
+
+    [Fact, Nightly]
+    public async Task Outage_of_a_listed_model_is_named_instead_of_its_retries()
+    {
+        await Peer.CallAsync(new ModelsSell(Url));
+        Provider.Override = _ => ContractProvider.Error(500, "The GPU is on fire.");
+
+        var report = await Folder.ReportAsync(Peer, 1, "--prompt", "triage.txt", "--model", "m", "--limit", "1");
+
+        Assert.Contains("server is running", $"{report["stopped"]}");
     }
 
     [SkippableTheory]

@@ -41,7 +41,7 @@ public class HelpTests
         Assert.All(_root.Subcommands.Where(c => !c.Hidden), command => Assert.True(HelpText.GetSummary(command).Length <= 63, command.Description));
 
     [Theory]
-    [InlineData("", @"(?m)^  [a-z][a-z-]*  ", 25, "ledger")]
+    [InlineData("", @"(?m)^  [a-z][a-z-]*  ", 27, "ledger")]
     [InlineData("start", "(?m)^  -", 12, "--relay-budget")]
     public async Task Help_is_short_and_help_all_shows_the_rest(string command, string entry, int max, string advanced)
     {

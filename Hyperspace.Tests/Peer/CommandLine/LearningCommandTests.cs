@@ -87,7 +87,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     public async Task Every_learning_method_has_a_command_or_an_exemption_and_every_command_is_documented()
     {
         var root = Repository.Root;
-        string[] folders = ["Commands", "Practice"];
+        string[] folders = ["Batch", "Commands", "Practice"];
         var sources = string.Concat(
             folders.SelectMany(folder => Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", folder))).Select(File.ReadAllText)
         );

@@ -19,7 +19,7 @@ public sealed class MeshTransport(string model, Func<IInference> getInference, F
         }
 
         var answer = new StringBuilder();
-        await foreach (var next in getInference().ChatAsync(request, options.Routing, cancellationToken).ConfigureAwait(false))
+        await foreach (var next in getInference().ChatAsync(request, options.Routing with { LimitsRetries = true }, cancellationToken).ConfigureAwait(false))
         {
             switch (next)
             {
