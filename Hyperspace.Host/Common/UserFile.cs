@@ -28,6 +28,10 @@ internal static class UserFile
     public static string ReadTextOrInput(string path, long maxBytes) =>
         Report(() => TextFile.Decode(ReadBytesOrInput(path, maxBytes), path == "-" ? InputName : path));
 
+    /// <summary>Reads a line that a person types, or the first line of redirected input like <see cref="ReadText"/>.</summary>
+    public static string? ReadInputLine() =>
+        Terminal.IsInputRedirected ? new StringReader(ReadTextOrInput("-", UserFileLimits.MaxJsonBytes)).ReadLine() : Terminal.In.ReadLine();
+
     /// <summary>Reads the bytes of a file, or of standard input if the path is <c>-</c>.</summary>
     public static byte[] ReadBytesOrInput(string path, long maxBytes) =>
         path == "-" ? Report(() => TextFile.ReadBytes(Terminal.OpenStandardInput(), InputName, maxBytes)) : ReadBytes(path, maxBytes);

@@ -210,7 +210,7 @@ internal static class CircleCommand
             await Terminal.Error.WriteAsync("Recovery key: ");
         }
 
-        var key = await Terminal.In.ReadLineAsync(cli.Token);
+        var key = await Task.Run(UserFile.ReadInputLine, cli.Token).WaitAsync(cli.Token);
         var circle = await cli.CallAsync(request with { RecoveryKey = key ?? "" });
         var use = circle.IsDefault ? "" : $"\n{DescribeDefault(circle)}";
         await cli.ReportAsync(circle, $"This peer is now an admin. To check the other members, run: hyperspace circle members {circle.Name}{use}");

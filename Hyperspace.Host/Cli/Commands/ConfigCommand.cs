@@ -142,7 +142,7 @@ internal static class ConfigCommand
         const string Help = "Save a setting. It applies from the next start. Most settings are also options, which 'hyperspace start --help-all' describes.";
         return new Command("set", Help) { name, value }.Runs(cli =>
         {
-            var text = cli.Get(value) is "-" ? Terminal.In.ReadLine() : cli.Get(value);
+            var text = cli.Get(value) is "-" ? UserFile.ReadInputLine() : cli.Get(value);
             if (string.IsNullOrWhiteSpace(text))
             {
                 throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.");

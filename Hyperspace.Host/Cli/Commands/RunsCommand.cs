@@ -71,7 +71,7 @@ internal static class RunsCommand
             .Runs(
                 (cli, r) =>
                 {
-                    var text = cli.Get(json) == "-" ? Terminal.In.ReadToEnd() : cli.Get(json);
+                    var text = cli.Get(json) == "-" ? UserFile.ReadTextOrInput("-", UserFileLimits.MaxJsonBytes) : cli.Get(json);
                     var given = Values.ToElement(Values.Object(text));
                     var run = (SelfImprovingRecordTrajectory)RequestReader.Read(ApiRecord.For(r.GetType()), given);
                     run = run with { Audience = r.Audience ?? run.Audience, Folder = run.Folder ?? r.Folder, Preview = r.Preview || run.Preview };

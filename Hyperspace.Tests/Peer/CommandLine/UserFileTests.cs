@@ -99,6 +99,26 @@ public sealed class UserFileTests : RealTimeTest, IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("runs", "record", "-")]
+    [InlineData("config", "set", "name", "-")]
+    [InlineData("circle", "recover", "team")]
+    public async Task Standard_input_in_a_code_page_is_refused(params string[] command)
+    {
+        var result = await RunWithInputAsync(Encoding.Latin1.GetBytes(Text), command);
+
+        Assert.Contains("Standard input is not valid UTF-8", result.Errors, StringComparison.Ordinal);
+        Assert.NotEqual(0, result.ExitCode);
+    }
+
+    [Fact]
+    public async Task Setting_is_read_from_standard_input_in_the_encoding_of_its_byte_order_mark()
+    {
+        await RunWithInputAsync(Encoding.Unicode.GetBytes("\uFEFFCafé\r\n"), "config", "set", "name", "-");
+
+        Assert.Equal("Café", $"{UserFile.ReadJson(Path.Combine(_folder.FullName, "config.json"), 1000)!["name"]}");
+    }
+
     [Fact]
     public async Task Notes_import_accepts_a_date_with_a_space_and_names_an_ambiguous_one()
     {
@@ -153,6 +173,14 @@ public sealed class UserFileTests : RealTimeTest, IDisposable
         Write("SKILL.md", $"---\nname: a\ndescription: {Text}\n---\n", Encoding.Latin1);
         var error = Assert.Throws<SkillException>(() => SkillFormat.RequireReadableMainFile(SkillFolder.Read(_folder.FullName)));
         Assert.Contains("SKILL.md is not valid UTF-8", error.Message, StringComparison.Ordinal);
+    }
+
+    private async Task<CliResult> RunWithInputAsync(byte[] input, params string[] command)
+    {
+        using var process = Cli.Start(null, [.. command, "--data", _folder.FullName]);
+        await process.StandardInput.BaseStream.WriteAsync(input);
+        process.StandardInput.Close();
+        return await Cli.WaitForExitAsync(process);
     }
 
     private string Write(string name, string text, Encoding? encoding = null)
