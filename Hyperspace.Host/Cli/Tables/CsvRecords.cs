@@ -1,5 +1,6 @@
 using System.Globalization;
 using CsvHelper;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Tables;
 
@@ -12,16 +13,25 @@ internal static class CsvRecords
     /// <summary>The separator of a table with one column. No text has it, so cells can hold unquoted commas.</summary>
     public const char NoSeparator = '\x1f';
 
-    /// <summary>Returns the separator that a <c>sep=</c> line states, or else the one that splits most rows like their header.</summary>
-    public static char FindSeparator(string text, Func<string, bool> isKnownColumn)
+    /// <summary>Returns the separator that a <c>sep=</c> line states, or else the one that gives the best table.</summary>
+    /// <exception cref="CommandException">Two separators give equally good tables.</exception>
+    public static char FindSeparator(string path, string text, Func<string, bool> isKnownColumn)
     {
         if (FindStatedSeparator(text) is { } stated)
         {
             return stated;
         }
 
-        var best = Separators.Select(separator => (Separator: separator, Score: Score(text, separator, isKnownColumn))).MaxBy(entry => entry.Score);
-        return best.Score.Rows > 0 ? best.Separator : NoSeparator;
+        var splits = Separators.Select(separator => TrySplit(text, separator, isKnownColumn)).OfType<Split>();
+        return splits.OrderByDescending(split => split.Rank).ThenByDescending(split => split.Header.Cells.Length).ToList() switch
+        {
+            [] => NoSeparator,
+            [{ IsConsistent: true } best, var other, ..] when best.Rank == other.Rank => throw CommandException.Usage(
+                $"Line {best.Header.Line} of {path} could be split at '{best.Separator}' or at '{other.Separator}'. "
+                    + $"Add a first line that names the separator: sep={best.Separator} or sep={other.Separator}"
+            ),
+            [var best, ..] => best.Separator,
+        };
     }
 
     /// <summary>Reads all records, including empty ones, but without a <c>sep=</c> line.</summary>
@@ -61,21 +71,38 @@ internal static class CsvRecords
             ? stated
             : null;
 
-    private static (int Rows, int Columns) Score(string text, char separator, Func<string, bool> isKnownColumn)
+    private static Split? TrySplit(string text, char separator, Func<string, bool> isKnownColumn)
     {
         var sample = Read(text, separator).Where(row => row.Filled > 0).Take(HeaderRow.SampleRows).ToList();
-        if (HeaderRow.Find(sample, isKnownColumn) is not { Cells.Length: > 1 } header)
+        if (HeaderRow.Find(sample, isKnownColumn) is not { Row: { Cells.Length: > 1 } header })
         {
-            return default;
+            return null;
         }
 
         var table = sample.SkipWhile(row => row != header).ToList();
         var alike = table.Count(row => row.Cells.Length == header.Cells.Length && !row.IsMalformed);
 
-        // A first line without the separator is a title, or the header of one column whose cells are sentences or decimal numbers.
-        var isOneColumn = sample[0].Cells.Length == 1 && !header.Names.Any(isKnownColumn) && (alike * 5 < table.Count * 4 || header.Cells.Any(IsFragment));
-        return isOneColumn ? default : (Math.Max(alike, 1), header.Cells.Length);
+        // A line without the separator is a title, or the header of one column whose cells are sentences or decimal numbers.
+        var isKnown = header.Names.Any(isKnownColumn);
+        var followsOneCell = sample.TakeWhile(row => row != header).Any(row => row.Cells.Length == 1);
+        var isOneColumn = followsOneCell && !isKnown && (alike * 5 < table.Count * 4 || header.Cells.Any(IsFragment));
+        return isOneColumn ? null : new(separator, header, isKnown, HasWholeNames(header, table), IsConsistent: alike == table.Count, alike);
+    }
+
+    // In text, a space follows a comma or a semicolon. A space follows a separator only if it does so in every row.
+    private static bool HasWholeNames(GridRow header, List<GridRow> table)
+    {
+        var hidesSeparator = header.Names.Any(name => name.Zip(name.Skip(1)).Any(pair => Separators.Contains(pair.First) && pair.Second != ' '));
+        var isSpaced = table.TrueForAll(row => row.Cells.Skip(1).All(cell => cell is "" || GridRow.StartsWithSpace(cell)));
+        return !hidesSeparator && (isSpaced || !header.Cells.Any(GridRow.StartsWithSpace));
     }
 
     private static bool IsFragment(object? cell) => cell is string text && (text.StartsWith(' ') || double.TryParse(text, CultureInfo.InvariantCulture, out _));
+
+    /// <summary>The table that a separator gives. <paramref name="Rows"/> counts the sampled rows that have as many cells as the header.</summary>
+    private sealed record Split(char Separator, GridRow Header, bool IsKnown, bool HasWholeNames, bool IsConsistent, int Rows)
+    {
+        /// <summary>The evidence for the separator, strongest first. A tab is rarely text.</summary>
+        public (bool, bool, bool, int, bool) Rank => (IsKnown, HasWholeNames, IsConsistent, Rows, Separator == '\t');
+    }
 }

@@ -21,7 +21,7 @@ internal sealed partial class CsvTable : GridTable
     public static CsvTable Parse(string path, string text, TableOptions options)
     {
         text = RemoveMisreadMark(path, text);
-        var separator = CsvRecords.FindSeparator(text, options.IsKnownColumn);
+        var separator = CsvRecords.FindSeparator(path, text, options.IsKnownColumn);
         List<GridRow> grid = [];
         var cells = 0;
         foreach (var row in CsvRecords.Read(text, separator))

@@ -17,6 +17,8 @@ internal sealed record GridRow(int Line, object?[] Cells, bool IsMalformed = fal
 
     public static bool IsBlank(object? cell) => cell is null || (cell is string text && string.IsNullOrWhiteSpace(text));
 
+    public static bool StartsWithSpace(object? cell) => cell is string text && text.StartsWith(' ');
+
     public static JsonNode ToJson(object? cell) =>
         cell switch
         {

@@ -20,7 +20,13 @@ internal abstract class GridTable : TableFile
     protected GridTable(string path, List<GridRow> grid, TableOptions options, Func<string, string> decode, Func<GridRow, GridRow, string?> validate)
     {
         Grid = grid;
-        Header = HeaderRow.Find(grid, options.IsKnownColumn) ?? new(1, []);
+        var found = HeaderRow.Find(grid, options.IsKnownColumn);
+        Header = found?.Row ?? new(1, []);
+        if (found?.Remedy is { } remedy)
+        {
+            throw CommandException.Usage($"Line {Header.Line} of {path} could be a title or the header. If it is a title, delete it. Otherwise, {remedy}.");
+        }
+
         foreach (var row in grid.Where(row => row.Line > Header.Line && row.Filled > 0))
         {
             if (validate(Header, row) is { } fault)

@@ -2,6 +2,7 @@ using System.Collections;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
@@ -86,6 +87,13 @@ internal abstract class TableFile
         if (WorkbookReader.IsPackage(bytes))
         {
             return new WorkbookTable(path, bytes, WorkbookReader.Read(path, bytes, options), options);
+        }
+
+        // A code page accepts any bytes, so decoding would not fail.
+        var isUnmarkedUtf8 = !bytes.AsSpan().StartsWith(Encoding.UTF8.Preamble) && !Ascii.IsValid(bytes) && Utf8.IsValid(bytes);
+        if (options.Encoding is { IsSingleByte: true } codePage && isUnmarkedUtf8)
+        {
+            throw CommandException.Usage($"{path} is UTF-8, and reading it as {codePage.WebName} would damage its text. Omit --encoding.");
         }
 
         var text = UserFile.Decode(bytes, path, options.Encoding, options.IsRendered ? $"{SaveRemedy}." : EncodingRemedy);

@@ -81,7 +81,7 @@ internal static partial class WorkbookReader
             }
 
             List<GridRow> sample = reader.VisibleState == "visible" ? [.. ReadRows(path, reader).Take(HeaderRow.SampleRows)] : [];
-            if (HeaderRow.Find(sample, options.IsKnownColumn) is { } header)
+            if (HeaderRow.Find(sample, options.IsKnownColumn) is { Row: var header })
             {
                 candidates.Add((reader.Name, header.Names.Any(options.IsKnownColumn), header.Filled > 1, sample.Count));
             }

@@ -40,6 +40,57 @@ public sealed class TableFileTests : IDisposable
         Assert.Equal([first, second], TableFile.Read(Write("a.csv", $"name\n{first}\n{second}\n")).Rows.Select(row => $"{row.Cells["name"]}"));
 
     [Theory]
+    [InlineData("Invoices, March 2027\nsupplier,item,amount\nTimber,Planks,12\nWater,Bill,33", "supplier|item|amount")]
+    [InlineData("Invoices, March\nSupplier,Item,Note\nTimber,Planks,Oak\nWater,Bill,Cold", "Supplier|Item|Note")]
+    [InlineData("Report,March,\nSupplier,Item,Amount\nTimber,Planks,12\nWater,Bill,33", "Supplier|Item|Amount")]
+    [InlineData("Report:,March,\nBy:,Ann,\n,,\nsupplier,item,amount\nTimber,Planks,12\nWater,Bill,33", "supplier|item|amount")]
+    [InlineData("Invoices, March\n\ntask;expected\nTimber, oak;Materials\nWater, cold;Utilities", "task|expected")]
+    [InlineData("Invoices, March\nsupplier;amount\nTimber;12,5\nWater;3,2", "supplier|amount")]
+    [InlineData("Invoices, March 2027\n\nsupplier;item;amount\nTimber;Planks;12,5\nWater;Bill;3,2", "supplier|item|amount")]
+    [InlineData("Invoices, March 2027\ntask,expected\nTimber,Materials\nWater,Utilities", "task|expected")]
+    [InlineData("Invoices, Acme, March\ntask,expected\nTimber,Materials\nWater,Utilities", "task|expected")]
+    [InlineData("Report,March\n\ntask,expected\nTimber,Materials\nWater,Utilities", "task|expected")]
+    [InlineData("Report,March\n\nSupplier,Amount in EUR\nTimber,12\nWater,3", "Supplier|Amount in EUR")]
+    [InlineData("Support tickets\n\ntext\nMy printer broke\nRefund please", "text")]
+    [InlineData("Tickets, March\n\ntext\nHello, world\nBye, now", "text")]
+    [InlineData("text\n\nMy printer broke\nRefund please", "text")]
+    [InlineData("Text\n\nMy printer broke\nI want a refund", "Text")]
+    [InlineData("task,expected\n\nTimber,Materials\nWater,Utilities", "task|expected")]
+    [InlineData("Supplier,Amount\n\nTimber,12\nWater,3", "Supplier|Amount")]
+    [InlineData("Supplier,Account\n\nTimber,Materials\nSand,Materials", "Supplier|Account")]
+    [InlineData("Name,City\n\nAnn,Rome\n\nBob,Paris", "Name|City")]
+    [InlineData("\"Full\nname\",City\nAnn,Rome\nBob,Paris", "Full\nname|City")]
+    [InlineData("Name,Amount\nAnn,unknown\nBob,3", "Name|Amount")]
+    [InlineData("name, city\nAnn,Rome\nBob,Paris", "name|city")]
+    [InlineData("Name, first;Amount, EUR\nMüller, Jo;12,5\nMeier, Al;3,2", "Name, first|Amount, EUR")]
+    [InlineData("Name, first;City\nMüller, Jo;Rome\nMeier, Al;Paris", "Name, first|City")]
+    [InlineData("name\tsize,cm\nOak\t1,5\nAsh\t2,5", "name|size,cm")]
+    [InlineData("id,tags\nx,a;b\ny,c;d", "id|tags")]
+    [InlineData("id, tags\nx, a;b\ny, c;d", "id|tags")]
+    [InlineData("sep=;\na,b;c\n1,2;3\n4,5;6", "a,b|c")]
+    public void Content_identifies_the_header_and_the_separator(string text, string columns)
+    {
+        var table = TableFile.Read(Write("a.csv", text));
+        Assert.Equal((columns, 2), (string.Join('|', table.Columns), table.Rows.Count));
+    }
+
+    [Fact]
+    public void Code_page_is_refused_for_a_table_in_utf8()
+    {
+        var error = Assert.Throws<CommandException>(() => TableFile.Read(Write("a.csv", "name\nCafé"), Encoding.Latin1));
+
+        Assert.EndsWith("Omit --encoding.", error.Message);
+        Assert.Equal("Cafe", $"{TableFile.Read(Write("a.csv", "name\nCafe"), Encoding.Latin1).Rows[0].Cells["name"]}");
+        Assert.Equal("Café", $"{TableFile.Read(Write("a.csv", "\uFEFFname\nCafé"), Encoding.Latin1).Rows[0].Cells["name"]}");
+    }
+
+    [Theory]
+    [InlineData("Report,March\n\nTask,Expected\nTimber,Materials\nWater,Utilities", "If it is a title, delete it. Otherwise, delete the empty row below it.")]
+    [InlineData("Supplier,Item\nTimber,Planks,Oak\nWater,Bill,Cold", "Otherwise, give each column a name.")]
+    [InlineData("Acme Ltd\nSupport tickets\n\ntext\nMy printer broke\nRefund please", "Otherwise, delete the empty row above line 4.")]
+    [InlineData("supplier,item,\nTimber,Planks,12\nWater,Bill,3", "no name for column C")]
+    [InlineData("id,tags\nx,a;b\ny,c;d\nz,e;f,g", "Line 4 has 3 fields")]
+    [InlineData("a,b;c\n1,2;3\n4,5;6", "sep=, or sep=;")]
     [InlineData("task,expected,expected\na,b,c", "duplicate name 'expected' in columns B and C")]
     [InlineData("task,,expected\na,b,c", "no name for column B, which line 2 uses")]
     [InlineData(",task\n0,a\n1,b", "no name for column A")]
