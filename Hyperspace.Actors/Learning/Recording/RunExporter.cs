@@ -33,6 +33,9 @@ public sealed record ExportedRun(string TaskType, string Input, string Answer, D
     /// <summary>The latest correction of the raters who decide, or null.</summary>
     public string? Correction { get; init; }
 
+    /// <summary>The step of the task that the run records, or null for the whole task.</summary>
+    internal string? StepId { get; init; }
+
     /// <summary>Whether the text may lack a part, as a member's copy without its tools' results does.</summary>
     internal bool IsPartial { get; init; }
 
@@ -47,9 +50,11 @@ public sealed record ExportedRun(string TaskType, string Input, string Answer, D
                 false => Correction?.Split(RemarkSeparator)[0],
                 null => null,
             };
-            return IsReviewed && !IsPartial && !string.IsNullOrWhiteSpace(Input) && !string.IsNullOrWhiteSpace(expected) ? expected : null;
+            return IsReviewed && !IsPartial && IsWhole(Input) && IsWhole(expected) ? expected : null;
         }
     }
+
+    private static bool IsWhole(string? text) => !string.IsNullOrWhiteSpace(text) && !RunShortener.IsTruncated(text);
 }
 
 /// <summary>A page of an export, which can be empty, and the cursor of the next page, or null after the last.</summary>
@@ -85,7 +90,8 @@ public sealed class RunExporter
         {
             null => await ReadTasksAsync(scope, taskType, before: null).ConfigureAwait(false),
             ["tasks", var id] when RunKeys.IsTaskId(id) => await ReadTasksAsync(scope, taskType, new TaskId(id)).ConfigureAwait(false),
-            ["runs", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var before) => ReadRuns(scope, taskType, before),
+            ["runs", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var before) => await ReadRunsAsync(scope, taskType, before)
+                .ConfigureAwait(false),
             ["copies", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var offset) => ReadCopies(scope, taskType, offset),
             _ => new Refusal(ErrorCodes.InvalidParams, "Invalid cursor. Pass the 'next' of the previous page, or omit it."),
         };
@@ -118,7 +124,7 @@ public sealed class RunExporter
         bool IsWanted(string? type) => taskType is null || type is null || type == taskType;
     }
 
-    private ExportedPage ReadRuns(ProjectScope scope, string? taskType, long before)
+    private async Task<Reply<ExportedPage>> ReadRunsAsync(ProjectScope scope, string? taskType, long before)
     {
         var page = _store.ListBefore(before, taskType, PageSize);
 
@@ -132,12 +138,42 @@ public sealed class RunExporter
             {
                 RunId = content.Id,
                 TaskId = content.TaskId.Length > 0 ? content.TaskId : null,
+                StepId = content.StepId.Length > 0 ? content.StepId : null,
                 WorkerRunId = content.WorkerRunId.Length > 0 ? content.WorkerRunId : null,
                 Reward = run.Reward,
                 IsReviewed = run.IsReviewed,
                 Correction = run.Corrections.FirstOrDefault(),
             };
-        return new([.. runs], page.Count < PageSize ? "copies:0" : $"runs:{page[^1].Number}");
+        List<ExportedRun> restored = [];
+        foreach (var run in runs)
+        {
+            var whole = await RestoreAsync(run, scope).ConfigureAwait(false);
+            if (whole.IsRefused)
+            {
+                return whole.Refusal;
+            }
+
+            restored.Add(whole.Value);
+        }
+
+        return new ExportedPage(restored, page.Count < PageSize ? "copies:0" : $"runs:{page[^1].Number}");
+    }
+
+    // A run stores only the start of a long text. Its task has all of it, until the task expires.
+    private async Task<Reply<ExportedRun>> RestoreAsync(ExportedRun run, ProjectScope scope)
+    {
+        if (run.TaskId is null || !(RunShortener.IsTruncated(run.Input) || RunShortener.IsTruncated(run.Answer)))
+        {
+            return run;
+        }
+
+        var read = await _tasks.ReadAsync(run.TaskId, run.StepId, scope, isReview: true).ConfigureAwait(false);
+        if (read.Refusal is { Code: not ErrorCodes.NotFound } failure)
+        {
+            return failure;
+        }
+
+        return FromTask(read.Value) is { } task ? run with { Input = task.Input, Answer = task.Answer } : run;
     }
 
     private ExportedPage ReadCopies(ProjectScope scope, string? taskType, int offset)
@@ -153,7 +189,7 @@ public sealed class RunExporter
                 RunId = copy.Id,
                 Reward = copy.Reward,
                 IsReviewed = text.IsReviewed,
-                IsPartial = copy.Exclusion is not null,
+                IsPartial = copy.Exclusion is not null || !text.BodyHash.IsEmpty,
             };
         return new([.. runs], page.Count < PageSize ? null : $"copies:{offset + PageSize}");
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Runtime.Common;
@@ -8,7 +9,7 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>Fits a run into the limits of a stored run, so that its size never fails the agent that records it.</summary>
-public static class RunShortener
+public static partial class RunShortener
 {
     private const int MaxFieldBytes = TrajectoryRules.MaxTextBytes;
     private const int MaxRunBytes = TrajectoryRules.MaxEnvelopeBytes - 1024;
@@ -36,6 +37,9 @@ public static class RunShortener
             }
         }
     }
+
+    /// <summary>Returns whether a stored text lacks its end.</summary>
+    internal static bool IsTruncated(string text) => Marker().IsMatch(text);
 
     private static (TrajectoryCommands.Record Run, string? Warning) Shorten(TrajectoryCommands.Record run, int fieldBytes, int runBytes)
     {
@@ -111,4 +115,7 @@ public static class RunShortener
         var prefix = Redactor.DropLastWord(Truncation.GetUtf8Prefix(text, maxBytes - MarkerBytes));
         return string.Concat(prefix, $"\n[truncated: {text.Length - prefix.Length} more characters]");
     }
+
+    [GeneratedRegex(@"\n\[truncated: \d+ more characters\]\z")]
+    private static partial Regex Marker();
 }
