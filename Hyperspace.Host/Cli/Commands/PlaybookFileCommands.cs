@@ -67,7 +67,9 @@ internal static class PlaybookFileCommands
         // Only the peer knows the default audience.
         var recipients = (await cli.CallAsync(new LearningReflect("success", ["Preview"], Audience: audience, Preview: true))).Audience;
         var known = await InstructionImport.ListAllAsync(cli.Api, taskType, cli.Token);
-        var changes = new PlaybookChanges(list, known, text => Redactor.Apply(text, recipients == "public" ? Audience.Public : Audience.Private));
+        var redaction = recipients == "public" ? Audience.Public : Audience.Private;
+        var changes = new PlaybookChanges(list, taskType, known, text => Redactor.Apply(text, redaction));
+        cli.ExitCode = changes.Conflicts.Count > 0 ? 1 : 0;
         if (!cli.IsJson || !isConfirmed)
         {
             Print.Wrapped(cli.IsJson ? Terminal.Error : Terminal.Out, string.Join('\n', Describe(changes, taskType, recipients).Select(Print.EscapeLine)));
@@ -94,6 +96,9 @@ internal static class PlaybookFileCommands
             .. changes.Edited.SelectMany(edit => new[] { $"edit    {Format(ListedLesson.From(edit.Old))}", $"  to    {Format(edit.New)}" }),
             .. changes.Deleted.Select(lesson => $"delete  {lesson.Text}"),
             .. changes.Inactive.Select(lesson => $"skip    {Explain(lesson)}"),
+            .. changes.Conflicts.Select(item =>
+                $"skip    '{Print.Shorten(item.Text)}': its lesson changed after the export. Run 'hyperspace playbook export {taskType}', and edit that list."
+            ),
             $"Playbook '{taskType}': {changes.Added.Count} to add for {LessonFormatter.DescribeAudience(recipients)}, {changes.Edited.Count} to edit, "
                 + $"{changes.Deleted.Count} to delete, {changes.Unchanged} unchanged.",
         ];

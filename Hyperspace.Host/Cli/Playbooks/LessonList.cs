@@ -3,11 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
-using Markdig;
-using Markdig.Parsers.Inlines;
 using Markdig.Syntax;
 using Markdig.Syntax.Inlines;
 
@@ -20,10 +17,10 @@ namespace Hyperspace.Host.Cli.Playbooks;
 internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, string? TaskType, IReadOnlySet<string> ExportedIds)
 {
     private const int MaxBytes = 4 << 20;
+    private const int MaxUnescapedMarks = 60;
     private const string FooterStart = "<!-- hyperspace playbook ";
     private const string MarkupCharacters = @"\`*_[]<>&#~|+-=.)!";
 
-    private static readonly MarkdownPipeline Pipeline = CreatePipeline();
     private static readonly JsonSerializerOptions DetailsJson = new(JsonSerializerDefaults.Web)
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -44,7 +41,8 @@ internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, s
         var lessons = ListItems(Parse(path, markdown)).Select(item => ReadItem(path, item)).Where(lesson => lesson.Text.Length > 0).ToList();
         var footer = Footer().Match(markdown);
         var ids = footer.Groups["id"].Captures.Select(id => id.Value).Concat(lessons.Select(lesson => lesson.ExportedId).OfType<string>());
-        return new(lessons, footer.Success ? footer.Groups["type"].Value : null, ids.ToHashSet());
+        var type = (footer.Success ? footer : Heading().Match(markdown)).Groups["type"];
+        return new(lessons, type.Success ? type.Value : null, ids.ToHashSet());
     }
 
     /// <summary>Returns whether a document is an exported playbook.</summary>
@@ -76,12 +74,13 @@ internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, s
     private static string FormatComment(ListedLesson lesson) =>
         $" <!-- id:{lesson.Id}{FormatDetails(lesson.Details).Replace(">", @"\u003E", StringComparison.Ordinal)} -->";
 
-    // Most lessons read the same without escapes.
+    // Most lessons read the same without escapes. Each mark can nest, and the parser limits the depth.
     private static string FormatItem(string text, string comment)
     {
         var plain = $"- {text}{comment}";
         var isUnchanged = !text.Contains("<!--", StringComparison.Ordinal) && !LeadingMarkup().IsMatch(text);
-        if (isUnchanged && ListItems(Markdown.Parse(plain, Pipeline)).Select(GetText).SequenceEqual([text]))
+        var isShallow = text.Count(c => c is '[' or '*' or '_' or '|') <= MaxUnescapedMarks;
+        if (isUnchanged && isShallow && ListItems(MarkdownText.Parse(plain)).Select(MarkdownText.Render).SequenceEqual([text]))
         {
             return plain;
         }
@@ -89,19 +88,11 @@ internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, s
         return $"- {string.Concat(text.Select(c => MarkupCharacters.Contains(c) ? $@"\{c}" : $"{c}"))}{comment}";
     }
 
-    // A model reads emphasis and links as they were typed.
-    private static MarkdownPipeline CreatePipeline()
-    {
-        var builder = new MarkdownPipelineBuilder().UseYamlFrontMatter();
-        builder.InlineParsers.RemoveAll(parser => parser is EmphasisInlineParser or LinkInlineParser);
-        return builder.Build();
-    }
-
     private static MarkdownDocument Parse(string path, string markdown)
     {
         try
         {
-            return Markdown.Parse(markdown, Pipeline);
+            return MarkdownText.Parse(markdown);
         }
         catch (ArgumentException)
         {
@@ -114,7 +105,7 @@ internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, s
 
     private static ListedLesson ReadItem(string path, ListItemBlock item)
     {
-        var text = GetText(item);
+        var text = MarkdownText.Render(item);
         if (text.Length > 0 && !PlaybookRules.IsValidText(text))
         {
             throw Fail($"a lesson must have words, and at most {PlaybookRules.MaxTextBytes} bytes. Shorten the item, or split it.");
@@ -145,38 +136,14 @@ internal sealed partial record LessonList(IReadOnlyList<ListedLesson> Lessons, s
         CommandException Fail(string cause) => CommandException.Usage($"Line {item.Line + 1} of {path}: {cause}");
     }
 
-    private static string GetText(Block block) =>
-        VisibleText.Sanitize(
-            block switch
-            {
-                ListBlock list => string.Join("; ", list.Select(GetText)),
-                ContainerBlock parts => string.Join(' ', parts.Select(GetText)),
-                HtmlBlock html => Comment().Replace(html.Lines.ToString(), ""),
-                LeafBlock { Inline: { } inlines } => string.Concat(inlines.Select(GetText)),
-                CodeBlock code => code.Lines.ToString(),
-                _ => "",
-            }
-        );
-
-    private static string GetText(Inline inline) =>
-        inline switch
-        {
-            LiteralInline literal => literal.Content.ToString(),
-            CodeInline code => $"{new string('`', code.DelimiterCount)}{code.Content}{new string('`', code.DelimiterCount)}",
-            HtmlInline html => Comment().Replace(html.Tag, ""),
-            HtmlEntityInline entity => entity.Transcoded.ToString(),
-            AutolinkInline link => $"<{link.Url}>",
-            _ => " ",
-        };
-
-    [GeneratedRegex(@"<!--.*?(?:-->|\z)", RegexOptions.Singleline)]
-    private static partial Regex Comment();
-
     [GeneratedRegex(@"\A<!--\s*id:(?<id>[0-9a-f]+)\s*(?<details>\S.*?)?\s*-->\z", RegexOptions.Singleline)]
     private static partial Regex ItemComment();
 
     [GeneratedRegex($@"^{FooterStart}(?<type>\S+)[^\n]*\n[^\n]*\n(?:(?<id>[0-9a-f]+)\s+)*", RegexOptions.Multiline)]
     private static partial Regex Footer();
+
+    [GeneratedRegex(@"\A# Playbook: (?<type>\S+)\r?\n")]
+    private static partial Regex Heading();
 
     // A tag would start an HTML block, and a run of markers would nest without a limit.
     [GeneratedRegex(@"\A(?:[<>]|[-+*] |\d+[.)] )")]

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
-using Markdig;
+using Hyperspace.Host.Common;
 using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
 using Markdig.Syntax;
@@ -19,9 +19,6 @@ internal sealed partial class MarkdownLessons
     private const int MaxLeadLength = 240;
     private const int MinRuleLength = 60;
 
-    private static readonly MarkdownPipeline Pipeline = new MarkdownPipelineBuilder().UseYamlFrontMatter().UsePipeTables().UsePreciseSourceLocation().Build();
-    private readonly string _markdown;
-
     /// <param name="markdown">The document.</param>
     /// <param name="location">The folder to which the document applies, or an empty string for the whole project.</param>
     /// <exception cref="ArgumentException">The document is nested too deeply.</exception>
@@ -29,19 +26,18 @@ internal sealed partial class MarkdownLessons
     {
         var headings = new List<(int Level, string Text)> { (0, location) };
         var section = new List<Block>();
-        _markdown = TagLine().Replace(markdown, "${code}");
-        foreach (var block in Markdown.Parse(_markdown, Pipeline))
+        foreach (var block in MarkdownText.Parse(TagLine().Replace(markdown, "${code}")))
         {
             if (block is YamlFrontMatterBlock header)
             {
                 headings.Add((0, ReadGlobs(header)));
             }
-            else if (block is HeadingBlock || (block is ParagraphBlock && BoldLine().IsMatch(GetSource(block))))
+            else if (block is HeadingBlock || (block is ParagraphBlock && BoldLine().IsMatch(MarkdownText.Render(block))))
             {
                 var level = (block as HeadingBlock)?.Level ?? int.MaxValue;
                 AddSection();
                 headings.RemoveAll(heading => heading.Level >= level);
-                var title = Clean(GetSource(block).Split('\n')[0].TrimStart('#'));
+                var title = Clean(MarkdownText.Render(block));
                 headings.Add((level, HeadingNoise().Replace(title, "")));
             }
             else if (IsContent(block))
@@ -120,7 +116,7 @@ internal sealed partial class MarkdownLessons
         return passage.Length <= MaxLeadLength ? passage : SentenceEnd().Split(passage)[^1];
     }
 
-    private bool IsContent(Block block)
+    private static bool IsContent(Block block)
     {
         if (block is ThematicBreakBlock or LinkReferenceDefinitionGroup)
         {
@@ -193,32 +189,25 @@ internal sealed partial class MarkdownLessons
     }
 
     /// <summary>Returns a block as one line, or null for a diagram or a long example.</summary>
-    private string? Render(Block block) =>
+    private static string? Render(Block block) =>
         block switch
         {
-            CodeBlock code => RenderCode(code.Lines.ToString(), (code as FencedCodeBlock)?.Info ?? ""),
-            TableRow { IsHeader: true } => "",
-            TableRow row => RenderRow(row),
-            ContainerBlock parts => RenderContainer(parts),
-            _ => Clean(GetSource(block)),
+            CodeBlock code => RenderCode(code),
+            ContainerBlock parts and not TableRow => RenderContainer(parts),
+            _ => Clean(MarkdownText.Render(block)),
         };
 
-    private string RenderRow(TableRow row)
-    {
-        var header = (TableRow)row.Parent![0];
-        return string.Join(", ", header.Zip(row, (name, cell) => $"{Render(name)}: {Render(cell)}".Trim(':', ' ')));
-    }
-
-    private string RenderContainer(ContainerBlock parts)
+    private static string RenderContainer(ContainerBlock parts)
     {
         var number = parts is ListItemBlock { Parent: ListBlock { IsOrdered: true } list } ? $"({list.IndexOf(parts) + 1}) " : "";
         var texts = parts.Select(part => Render(part) ?? "(example omitted)");
         return texts.Where(text => text.Length > 0).Aggregate(number, Join);
     }
 
-    private static string? RenderCode(string code, string language)
+    private static string? RenderCode(CodeBlock block)
     {
-        var lines = code.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n').Select(VisibleText.Sanitize).Where(line => line.Length > 0).ToList();
+        var code = block.Lines.ToString();
+        var language = (block as FencedCodeBlock)?.Info;
         var isDiagram = language == "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼');
         if (isDiagram)
         {
@@ -227,10 +216,10 @@ internal sealed partial class MarkdownLessons
 
         if (language is "sh" or "bash" or "shell" or "zsh" or "console" or "powershell")
         {
-            return lines.Select(RenderShellLine).Aggregate("", Join);
+            return MarkdownText.GetLines(block).Select(RenderShellLine).Aggregate("", Join);
         }
 
-        return code.Length <= MaxCodeLength ? $"`{string.Join(" ⏎ ", lines)}`" : null;
+        return code.Length <= MaxCodeLength ? MarkdownText.Render(block) : null;
     }
 
     private static string RenderShellLine(string line)
@@ -243,10 +232,8 @@ internal sealed partial class MarkdownLessons
         return line.Split(" # ", 2) is [var command, var remark] ? $"`{command}` ({remark})." : $"`{line}`.";
     }
 
-    private string GetSource(Block block) => _markdown.Substring(block.Span.Start, Math.Clamp(block.Span.Length, 0, _markdown.Length - block.Span.Start));
-
-    // Code stays as it is. Comments, images, quote marks, check boxes and bold marks are removed.
-    [GeneratedRegex(@"(?<keep>`[^`]*`)|<!--.*?-->|!\[[^\]]*\]\([^)]*\)|(?m:^[ \t]*>+)|^\[[ x]\]|(?<!/)\*\*(?!/)", RegexOptions.Singleline)]
+    // Code stays as it is. Images, check boxes and bold marks are removed.
+    [GeneratedRegex(@"(?<keep>`[^`]*`)|!\[[^\]]*\]\([^)]*\)|^\[[ x]\]|(?<!/)\*\*(?!/)")]
     private static partial Regex Markup();
 
     // Prompts wrap Markdown in tags such as <rules>, which would make it one HTML block.

@@ -24,6 +24,9 @@ public sealed class InstructionTests : IDisposable
     [InlineData("Wrap it:\n```html\n<div>\n</div>\n```", "Wrap it: `<div> ⏎ </div>`")]
     [InlineData("| Task | Command |\n|---|---|\n| Test | `make check` |", "Task: Test, Command: `make check`")]
     [InlineData("@AGENTS.md\n\n- [Layout](#layout)\n# Layout\nThe folders:\n```\n├── src\n```")]
+    [InlineData("# R&amp;D #\nFish &amp; chips,<br>in snake\\_case.", "R&D: Fish & chips, in snake_case.")]
+    [InlineData("Follow [it][p].\n\n<!--\nOld\n-->\n\n[//]: # (Hidden text)\n\n[p]: https://example.com/p", "Follow [it](https://example.com/p).")]
+    [InlineData("- Use tabs.\n\n  [//]: # (Hidden)\n\n[//]: # (Hidden too)\n> Use UTC.", "Use tabs.", "Use UTC.")]
     public void Lesson_keeps_the_context_that_it_needs(string markdown, params string[] lessons) =>
         Assert.Equal(lessons, new MarkdownLessons(markdown, "").Lessons);
 

@@ -19,6 +19,13 @@ public sealed class LessonListTests : IDisposable
     [InlineData("---\ntags:\n- x\n---\n# Rules\nIntroduction.\n\n```\n- Example\n```\n- Timber\n-\n", "Timber")]
     [InlineData("- Materials are:\n  - timber\n  - sand\n\n  Nothing else.", "Materials are: timber; sand Nothing else.")]
     [InlineData(@"- Never run `rm *` on __init__.py, \*.md &amp; <b>", "Never run `rm *` on __init__.py, *.md & <b>")]
+    [InlineData("- Run:\n  ```sh\n  cd app\n  # only once\n  npm ci\n  ```", "Run: `cd app ⏎ # only once ⏎ npm ci`")]
+    [InlineData("- Follow [the **policy**][p]<br>and a[0] [x\n\n[p]: https://example.com/p", "Follow [the **policy**](https://example.com/p) and a[0] [x")]
+    [InlineData(
+        "- Use:\n\n  | Item | Account |\n  |---|---|\n  | Taxi | Travel |\n  | Oak | Wood |",
+        "Use: Item: Taxi, Account: Travel; Item: Oak, Account: Wood"
+    )]
+    [InlineData("- Run ls | wc\n  or a | b", "Run ls | wc or a | b")]
     public void List_has_the_items_that_a_viewer_shows(string markdown, params string[] expected)
     {
         File.WriteAllText(_path, markdown);
@@ -44,7 +51,7 @@ public sealed class LessonListTests : IDisposable
         string[] pieces = [.. @"\`*_[]()<>&#~|+-=.!:{}$ ".Select(c => $"{c}"), "word", " é ", "1. ", "- ", "```", "<!--", "-->", "&amp;", "<a>", "<http://a>"];
         var random = new Random(1);
         var texts = Enumerable.Range(0, 3000).Select(_ => VisibleText.Sanitize(string.Concat(random.GetItems(pieces, random.Next(1, 9)))));
-        var valid = texts.Where(PlaybookRules.IsValidText).Distinct().Order(StringComparer.Ordinal).ToList();
+        var valid = texts.Append($"a {new string('[', 900)}").Where(PlaybookRules.IsValidText).Distinct().Order(StringComparer.Ordinal).ToList();
         var details = new LessonDetails(Before: [new("helm upgrade", Unless: ["--atomic", "--> `x`"])]);
         var lessons = valid.Select((text, i) => new ListedLesson(text, i % 2 == 0 ? details : new())).ToList();
 

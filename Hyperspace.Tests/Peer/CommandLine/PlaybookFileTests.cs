@@ -69,7 +69,7 @@ public sealed class PlaybookFileTests() : RealTimeTest(usesTcp: true)
         var isAdmin = editor == 0;
         Assert.Equal(!isAdmin, (await ImportAsync(peer, edited)).Contains("lessons takedown"));
         Assert.Contains("Nothing was changed.", await ImportAsync(peer, edited));
-        await ImportAsync(peer, edited.Replace("payments", "treasury"));
+        await ImportAsync(peer, (await RunAsync(peer, "playbook", "export", TaskType)).Replace("payments", "treasury"));
 
         string[] expected =
         [
@@ -84,7 +84,7 @@ public sealed class PlaybookFileTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Older_export_undoes_an_imported_edit_and_names_the_remedy_for_a_deletion()
+    public async Task Older_export_keeps_an_imported_edit_and_names_the_remedy_for_a_deletion()
     {
         var peer = await Network.StartAsync("ada");
         await ImportAsync(peer, "- Use tabs.\n- Use UTC.", "--task-type", TaskType);
@@ -93,10 +93,59 @@ public sealed class PlaybookFileTests() : RealTimeTest(usesTcp: true)
         Assert.Equal(["Use spaces."], await ListActiveAsync(peer));
 
         var id = System.Text.RegularExpressions.Regex.Match(await ImportAsync(peer, export), "lessons restore ([0-9a-f]+)").Groups[1].Value;
-        Assert.Equal(["Use tabs."], await ListActiveAsync(peer));
+        Assert.Equal(["Use spaces."], await ListActiveAsync(peer));
         await RunAsync(peer, "lessons", "restore", id);
 
-        Assert.Equal(["Use UTC.", "Use tabs."], await ListActiveAsync(peer));
+        Assert.Equal(["Use UTC.", "Use spaces."], await ListActiveAsync(peer));
+    }
+
+    [Theory]
+    [InlineData("- Taxi is Travel", 0)]
+    [InlineData("", 0)]
+    [InlineData("- Taxi is Cabs", 1)]
+    public async Task Second_copy_of_an_export_keeps_the_edit_of_the_first(string taxi, int exitCode)
+    {
+        var peer = await Network.StartAsync("ada");
+        await ImportAsync(peer, "- Taxi is Travel\n- Water is Utilities", "--task-type", TaskType);
+        var export = await RunAsync(peer, "playbook", "export", TaskType);
+        await ImportAsync(peer, export.Replace("Travel", "Ground transport"));
+        await File.WriteAllTextAsync(ListPath, export.Replace("- Taxi is Travel", taxi).Replace("Utilities", "Bills"));
+
+        var result = await Cli.RunAsync(null, "playbook", "import", ListPath, "--yes", "--data", peer.DataDirectory);
+
+        Assert.Equal(["Taxi is Ground transport", "Water is Bills"], await ListActiveAsync(peer));
+        Assert.Equal((exitCode, exitCode == 1), (result.ExitCode, result.Output.Contains("changed after the export")));
+    }
+
+    [Fact]
+    public async Task Export_of_another_task_type_changes_only_the_lessons_that_were_imported_from_an_export()
+    {
+        var peer = await Network.StartAsync("ada");
+        await ImportAsync(peer, "- Taxi is Travel\n- Water is Utilities", "--task-type", "source");
+        await ImportAsync(peer, "- Water is Utilities", "--task-type", TaskType);
+        var export = await RunAsync(peer, "playbook", "export", "source");
+        await ImportAsync(peer, export, "--task-type", TaskType);
+
+        await ImportAsync(peer, export.Replace("- Water", "\nWater").Replace("Travel", "Cabs"), "--task-type", TaskType);
+
+        Assert.Equal(["Taxi is Cabs", "Water is Utilities"], await ListActiveAsync(peer));
+    }
+
+    [Fact]
+    public async Task Truncated_run_is_exported_whole_from_its_task_or_else_without_an_expected_answer()
+    {
+        var peer = await Network.StartAsync("ada");
+        var text = string.Concat(Enumerable.Repeat("long ", 6000)) + "END";
+        await using var worker = await TaskAgent.ServeAsync(peer, TaskType, (_, _) => Task.FromResult<JsonNode?>(text));
+        var task = await peer.CallAsync(new RecursiveRun(text, TaskType));
+        await peer.CallAsync(new RecursiveRate(task.TaskId, 1, null, null, "reviewer"));
+        await peer.CallAsync(new SelfImprovingRecordTrajectory(TaskType, [new("route")], 1, text, "billing"));
+
+        var rows = (await RunAsync(peer, "runs", "export", TaskType)).TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
+
+        var whole = Assert.Single(rows, row => row["taskId"] is not null);
+        Assert.Equal((text, text), ($"{whole["input"]}", $"{whole["expected"]}"));
+        Assert.Null(Assert.Single(rows, row => row["taskId"] is null)["expected"]);
     }
 
     [Fact]
