@@ -109,7 +109,7 @@ internal sealed class ModelAnswers(ChosenModel model, Dto.RecursiveServeModel te
     {
         if (schema is null)
         {
-            return (MessagePart.FromText(text).Content, null);
+            return (MessagePart.FromText(AnswerText.RemoveFence(text)).Content, null);
         }
 
         var values = AnswerText.ListValues(text).ToList();

@@ -201,6 +201,8 @@ public sealed partial class DisclosureTests : RealTimeTest
         Task<Client.Api.Lesson> AddConventionAsync() =>
             user.CallAsPersonAsync(new Client.Api.LessonsAdd(planter.Plant("review.decide lesson"), taskType, Convention: true));
 
+        object CreateModel(ApiMethod method) => new { url = _backend.Url, name = planter.Plant($"{method.Name} model") };
+
         // Parameters that must name something real. All others get markers.
         JsonObject GetFixed(ApiMethod method, string toolId)
         {
@@ -243,6 +245,8 @@ public sealed partial class DisclosureTests : RealTimeTest
                     "memory.recall" or "tool.discover" => new { query = planter.Plant($"{method.Name} query") },
                     "reputation.get" or "reputation.explain" => new { peerId = stranger.Id },
                     "recursive.run" => new { timeoutMs = 500 },
+                    "recursive.serveModel" => new { model = CreateModel(method), schema = new { @const = planter.Plant("recursive.serveModel schema") } },
+                    "learning.readCorrections" => new { model = CreateModel(method) },
                     "trust.set" => new { peerId = KeyPair.Generate().PeerId.ToString() },
                     "node.connect" => new { multiaddr = stranger.Process.Listen[0] },
                     "circle.members" or "circle.tickets" or "circle.invite" or "circle.configure" or "circle.leave" => new { name = spareCircle },

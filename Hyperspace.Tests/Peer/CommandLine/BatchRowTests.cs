@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli;
 using Hyperspace.Tests.Inference;
 using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Recursive;
@@ -182,21 +182,17 @@ public sealed class BatchRowTests : BatchTest
         Assert.Contains("server is running", $"{report["stopped"]}");
     }
 
-    [SkippableTheory]
-    [InlineData("KILL")]
-    [InlineData("INT")]
-    public async Task Stopped_command_loses_no_answer_and_asks_no_row_twice(string signal)
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Killed_or_interrupted_command_loses_no_answer_and_asks_no_row_twice(bool isKilled)
     {
-        Skip.If(OperatingSystem.IsWindows(), "The test sends a POSIX signal.");
         using var gate = new ManualResetEventSlim();
         Provider.Override = request => GetRow(request.Body)![9] < '2' || gate.Wait(HangGuard.Timeout) ? Route(request) : null;
         string[] options = [.. Prices, "--budget", "10", "--at-once", "1"];
-        using var command = Cli.StartIn(Folder.Path, environment: null, Folder.GetArguments(Peer, [.. Options, .. options]));
-        await Network.UntilAsync(() => Asked.Count == 3);
 
-        using var kill = Process.Start("kill", [$"-{signal}", $"{command.Id}"]);
-        Assert.NotEqual(0, (await Cli.WaitForExitAsync(command)).ExitCode);
-        Assert.Equal(signal == "INT", File.Exists(Folder.Results));
+        await StopAtThirdRowAsync(Folder.GetArguments(Peer, [.. Options, .. options]), isKilled);
+        Assert.Equal(!isKilled, File.Exists(Folder.Results));
         gate.Set();
         await AssertCostsAddUpAsync(await RunAsync(0, options));
 
@@ -231,5 +227,24 @@ public sealed class BatchRowTests : BatchTest
         Assert.Equal(2, result.ExitCode);
         Assert.Contains(message, result.Errors);
         Assert.Empty(Provider.Requests);
+    }
+
+    private async Task StopAtThirdRowAsync(string[] arguments, bool isKilled)
+    {
+        if (isKilled)
+        {
+            using var command = Cli.StartIn(Folder.Path, environment: null, arguments);
+            await Network.UntilAsync(() => Asked.Count == 3);
+            command.Kill();
+            await command.WaitForExitAsync();
+            return;
+        }
+
+        using var terminal = new CapturedEnvironment(Folder.Path, variables: null);
+        using var ctrlC = new CancellationTokenSource();
+        var running = Task.Run(() => CommandRunner.RunAsync(arguments, terminal, ctrlC.Token));
+        await Network.UntilAsync(() => Asked.Count == 3);
+        await ctrlC.CancelAsync();
+        Assert.Equal(1, await running);
     }
 }

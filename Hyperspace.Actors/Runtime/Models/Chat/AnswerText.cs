@@ -26,13 +26,18 @@ public static partial class AnswerText
         }
     }
 
+    /// <summary>Returns the content of an answer that is one fenced code block, and any other answer unchanged.</summary>
+    public static string RemoveFence(string text) => Fence().Match(text) is { Success: true } block ? block.Groups[1].Value : text;
+
     /// <summary>Returns the JSON values that an answer may mean, likeliest first. A model can add prose or a code fence, and omit a string's quotes.</summary>
     public static IEnumerable<string> ListValues(string text)
     {
-        var unfenced = text.StartsWith("```", StringComparison.Ordinal) ? text[(text.IndexOf('\n', StringComparison.Ordinal) + 1)..].TrimEnd('`') : text;
-        string?[] candidates = [unfenced, FindObject(text), JsonSerializer.Serialize(text)];
+        string?[] candidates = [RemoveFence(text), FindObject(text), JsonSerializer.Serialize(RemoveFence(text))];
         return candidates.OfType<string>().Select(UntrustedJson.Sanitize).OfType<string>();
     }
+
+    [GeneratedRegex(@"\A```[\w+-]*\r?\n((?:(?!```).)+?)\r?\n?```\z", RegexOptions.Singleline)]
+    private static partial Regex Fence();
 
     // Some chat templates open the tag in the prompt, so the first block may have only its end.
     [GeneratedRegex(@"\A(?:(?>(?:(?!</?think>).)*)</think>)?(?:\s*<(think|thinking|thought)>.*?(?:</\1>|\z))*", RegexOptions.Singleline)]
