@@ -129,7 +129,7 @@ internal sealed partial record SessionState
     private bool IsLost(IdempotentOperation known) => known is { Answer: null, Step: { } step } && Trace[step] is { Ok: false, Cost.IsZero: false };
 
     /// <summary>Forgets a step that has left the trace, except for its key. Does nothing while the step's result or refund is outstanding.</summary>
-    private SessionState Retire(int step)
+    public SessionState Retire(int step)
     {
         var known = KeysByStep.TryGetValue(step, out var key) ? IdempotentOperations.GetValueOrDefault(key) : null;
         if (step >= Trace.Dropped || (known?.Step == step && IsLost(known)) || Refundable.Values.Any(paid => paid.Step == step))

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -175,30 +174,6 @@ internal sealed partial record SessionState
             ? new GuardVerdict(false, refusal.Code, refusal.Message, Remaining)
             : new GuardVerdict(true, null, null, Remaining);
 
-    /// <summary>
-    /// Returns the event that records a refund, based on the status that the payment channel reported. Returns null if the payee has not decided on the refund
-    /// yet, or if the status is inconsistent with the session's records.
-    /// </summary>
-    public SessionEvents.Refunded? DecideRefund(PaymentStatus payment)
-    {
-        if (payment.MayBeRefunded || payment.Outcome == PaymentOutcome.Unknown || !Refundable.TryGetValue(payment.RequestId, out var refundable))
-        {
-            return null;
-        }
-
-        var charged = Trace[refundable.Step].Cost;
-        var amount = GetRefund(payment, refundable.ChannelKey, charged);
-        var isConsistent = amount.IsZero || (amount.Currency == Spent.Currency && amount <= charged);
-        if (!isConsistent)
-        {
-            return null;
-        }
-
-        // The first line only names the stored result.
-        var output = ServesEndUsers ? payment.RecoveredOutput?.Split('\n')[0] : TraceText.Redact(payment.RecoveredOutput);
-        return new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = output };
-    }
-
     /// <summary>Returns the totals at which a meter exhausts the budget. Reservations do not count, because they may still be released.</summary>
     public MeterAllowance GetAllowance(string meterId)
     {
@@ -230,18 +205,6 @@ internal sealed partial record SessionState
             Owner = Begun.Owner,
             TokenId = Begun.TokenId,
         };
-
-    // A task reports only its final cost, because it does not persist the amount that it charged. An unknown task reports no cost, which is no refund.
-    private static Amount GetRefund(PaymentStatus payment, string channelKey, Amount charged)
-    {
-        var isSettledTask = channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal) && payment.Outcome == PaymentOutcome.Accepted;
-        if (isSettledTask && payment.Cost.Currency == charged.Currency && payment.Cost <= charged)
-        {
-            return charged - payment.Cost;
-        }
-
-        return payment.Refunded;
-    }
 
     /// <summary>Returns the refusal for a budget that no session can have, or null.</summary>
     public static Refusal? ValidateBudget(Amount max) =>
@@ -509,29 +472,6 @@ internal sealed partial record SessionState
             Completed = Completed.Add(reservation.ReservationId, reservation.At),
         };
         return next.CompleteIdempotentOperation(reservation, keepKey: false, result: null);
-    }
-
-    private SessionState Refund(SessionEvents.Refunded refunded)
-    {
-        var step = Trace[Refundable[refunded.ReservationId].Step];
-        var corrected = refunded switch
-        {
-            { Output: { } output } => TraceText.TruncateStep(step with { Ok = true, Error = null, Output = output }),
-            { Amount.IsZero: true } => step,
-            _ => step with { Cost = step.Cost - refunded.Amount, Error = step.Ok ? step.Error : $"{step.Error} The amount of {refunded.Amount} was refunded." },
-        };
-
-        // A snapshot from before the totals existed can lack the task.
-        var isTask = CountTask(Refundable[refunded.ReservationId].ChannelKey) > 0;
-        var taskRefundMicro = isTask ? Math.Min((step.Cost - corrected.Cost).MicroUnits, FinishedTasks.CostMicro) : 0;
-        var next = this with
-        {
-            FinishedTasks = FinishedTasks with { CostMicro = FinishedTasks.CostMicro - taskRefundMicro },
-            Refundable = Refundable.Remove(refunded.ReservationId),
-            Spent = Spent - step.Cost + corrected.Cost,
-            Trace = Trace.Replace(step.Index, corrected),
-        };
-        return next.Retire(step.Index);
     }
 
     /// <summary>Returns a step as the session stores it.</summary>
