@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Models.Chat;
 using Hyperspace.Contracts;
@@ -15,11 +14,11 @@ public sealed class ChosenModel : IDisposable
     private readonly SharedBudgetTransport _transport;
     private readonly ModelClient _client;
 
-    internal ChosenModel(string name, Uri? url, ModelTransport transport, TimeProvider time)
+    internal ChosenModel(string name, Uri? url, ModelTransport transport, int atOnce, TimeProvider time)
     {
         Name = name;
         Url = url;
-        _transport = new(transport);
+        _transport = new(transport, atOnce);
         _client = new(_transport, time);
     }
 
@@ -46,51 +45,43 @@ public sealed class ChosenModel : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
-    /// <summary>Repeats alone an attempt that found no money, because each running attempt reserves far more than it costs.</summary>
-    private sealed class SharedBudgetTransport(ModelTransport inner) : ModelTransport
+    /// <summary>
+    /// Runs as many attempts at once as the budget can reserve. Each reserves far more than it costs, so an attempt that finds no money gives up its slot and
+    /// waits for another. Only a refusal in the last slot is final.
+    /// </summary>
+    private sealed class SharedBudgetTransport(ModelTransport inner, int atOnce) : ModelTransport
     {
-        private readonly SpendingLines.Line _line = new();
+        private readonly SemaphoreSlim _free = new(atOnce);
+        private readonly Lock _gate = new();
+        private volatile int _slots = atOnce;
 
         public bool IsClosed { get; set; }
 
         public override async Task<Completion> SendAsync(IEnumerable<ChatMessage> messages, ModelRequestOptions options, CancellationToken cancellationToken)
         {
-            await _line.Front.WaitAsync(cancellationToken).ConfigureAwait(false);
-            var attempt = AttemptAsync();
-            _line.Front.Release();
-            var answer = await attempt.ConfigureAwait(false);
-            if (answer.Fault is not { IsOwnBudget: true })
+            while (true)
             {
-                return answer;
-            }
-
-            await _line.Front.WaitAsync(cancellationToken).ConfigureAwait(false);
-            try
-            {
-                while (_line.WatchRunning() is { } running)
-                {
-                    await running.WaitAsync(cancellationToken).ConfigureAwait(false);
-                }
-
-                return await AttemptAsync().ConfigureAwait(false);
-            }
-            finally
-            {
-                _line.Front.Release();
-            }
-
-            async Task<Completion> AttemptAsync()
-            {
-                _line.OnStarted();
+                await _free.WaitAsync(cancellationToken).ConfigureAwait(false);
+                var isAlone = _slots == 1;
+                var isRemoved = false;
                 try
                 {
-                    return IsClosed
+                    var answer = IsClosed
                         ? throw new OperationCanceledException()
                         : await inner.SendAsync(messages, options, cancellationToken).ConfigureAwait(false);
+                    if (isAlone || answer.Fault is not { IsOwnBudget: true })
+                    {
+                        return answer;
+                    }
+
+                    isRemoved = TryRemoveSlot();
                 }
                 finally
                 {
-                    _line.OnEnded();
+                    if (!isRemoved)
+                    {
+                        _free.Release();
+                    }
                 }
             }
         }
@@ -99,6 +90,16 @@ public sealed class ChosenModel : IDisposable
         {
             inner.Dispose();
             base.Dispose();
+        }
+
+        private bool TryRemoveSlot()
+        {
+            lock (_gate)
+            {
+                var hasOther = _slots > 1;
+                _slots -= hasOther ? 1 : 0;
+                return hasOther;
+            }
         }
     }
 }

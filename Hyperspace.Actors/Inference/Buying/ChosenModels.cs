@@ -27,13 +27,13 @@ public sealed class ChosenModels
     private TimeProvider Time => _charges.Calls.Peer.Time;
 
     /// <summary>Returns a model that this peer can buy, or else one of a server on this machine.</summary>
-    public async Task<Reply<ChosenModel>> FindAsync(string name, ProjectScope scope, CancellationToken cancellationToken)
+    public async Task<Reply<ChosenModel>> FindAsync(string name, ProjectScope scope, int atOnce, CancellationToken cancellationToken)
     {
         var listed = await _inference.ListAsync(scope, cancellationToken).ConfigureAwait(false);
         var names = listed.Where(model => model.Features.HasFlag(ModelFeatures.Chat)).Select(model => model.Model).ToList();
         if ((name == ModelOffer.Auto && names.Count > 0 ? name : Match(names, name)) is { } sold)
         {
-            return new ChosenModel(sold, url: null, new MeshTransport(sold, () => _inference), Time);
+            return new ChosenModel(sold, url: null, new MeshTransport(sold, () => _inference), atOnce, Time);
         }
 
         foreach (var address in await ModelBackends.DetectAsync(Time, cancellationToken).ConfigureAwait(false))
@@ -45,7 +45,13 @@ public sealed class ChosenModels
             {
                 var api = address.Kind == BackendKind.Ollama ? ModelWire.Ollama : ModelWire.OpenAI;
                 var url = new Uri(address.Url, "/v1");
-                return new ChosenModel(local, url, new EndpointTransport(new(api, api == ModelWire.Ollama ? address.Url : url, local, null), Time), Time);
+                return new ChosenModel(
+                    local,
+                    url,
+                    new EndpointTransport(new(api, api == ModelWire.Ollama ? address.Url : url, local, null), Time),
+                    atOnce,
+                    Time
+                );
             }
         }
 
@@ -54,7 +60,7 @@ public sealed class ChosenModels
     }
 
     /// <summary>Returns a model at an OpenAI-compatible URL. Without a name, it is the server's only model.</summary>
-    public async Task<Reply<ChosenModel>> OpenAsync(Uri url, string? name, string? key, ModelPrice price, CancellationToken cancellationToken)
+    public async Task<Reply<ChosenModel>> OpenAsync(Uri url, string? name, string? key, ModelPrice price, int atOnce, CancellationToken cancellationToken)
     {
         var endpoint = new ModelEndpoint(ModelWire.OpenAI, url.AbsolutePath == "/" ? new(url, "v1") : url, name ?? "", key);
         if (name is null)
@@ -77,7 +83,7 @@ public sealed class ChosenModels
             transport = new BilledTransport(transport, new(offer, new(endpoint.Url, BackendKind.OpenAiCompatible, key), Concurrency: 1), _charges);
         }
 
-        return new ChosenModel(endpoint.Model, endpoint.Url, transport, Time);
+        return new ChosenModel(endpoint.Model, endpoint.Url, transport, atOnce, Time);
     }
 
     // Ollama appends ":latest" to a name without a tag.

@@ -54,7 +54,7 @@ internal sealed class ModelWorkerMethods(
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
-        var model = await FindAsync(request.Model, cancellationToken);
+        var model = await FindAsync(request.Model, request.AtOnce, cancellationToken);
         object?[] identity = [request.SessionId, model.Name, model.Url, request.Prompt, request.Schema];
         var queue = WorkerQueues.ForModel(Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(identity)), 0, HashBytes));
         var serve = new WorkerCommands.Serve(queue, "Serves one session only.", Amount.Zero(Currency.Usdc), request.AtOnce)
@@ -70,7 +70,7 @@ internal sealed class ModelWorkerMethods(
 
     private async Task<Dto.ReflectionStep> ReflectAsync(Dto.LearningReadCorrections request, CancellationToken cancellationToken)
     {
-        using var model = await FindAsync(request.Model, cancellationToken);
+        using var model = await FindAsync(request.Model, atOnce: 1, cancellationToken);
         var begin = new ReflectionCommands.Begin(request.TaskType, model.Name)
         {
             Scope = backend.Scope,
@@ -99,12 +99,12 @@ internal sealed class ModelWorkerMethods(
         return new("asked", fault is null ? ended.Rejected : [], fault?.ToErrorText());
     }
 
-    private async Task<ChosenModel> FindAsync(Dto.ModelChoice choice, CancellationToken cancellationToken)
+    private async Task<ChosenModel> FindAsync(Dto.ModelChoice choice, int atOnce, CancellationToken cancellationToken)
     {
         var models = services.GetRequiredService<ChosenModels>();
         if (choice is { Url: null, Name: { } name, Key: null, PriceIn: null, PriceOut: null })
         {
-            return ApiResults.Require(await models.FindAsync(name, actors.Scope, cancellationToken));
+            return ApiResults.Require(await models.FindAsync(name, actors.Scope, atOnce, cancellationToken));
         }
 
         var url = ModelEndpointOption.ParseUrl(choice.Url ?? "")
@@ -117,6 +117,8 @@ internal sealed class ModelWorkerMethods(
             );
         }
 
-        return ApiResults.Require(await models.OpenAsync(url, choice.Name, ModelMethods.ParseKey(choice.Key), price ?? default(ModelPrice), cancellationToken));
+        return ApiResults.Require(
+            await models.OpenAsync(url, choice.Name, ModelMethods.ParseKey(choice.Key), price ?? default(ModelPrice), atOnce, cancellationToken)
+        );
     }
 }

@@ -52,6 +52,23 @@ public sealed class BatchRowTests : BatchTest
     }
 
     [Fact]
+    public async Task Budget_that_can_reserve_only_some_requests_still_runs_those_at_once()
+    {
+        // Each request reserves about 0.82, so four fit. The model answers only when a second request is waiting too.
+        var arrived = 0;
+        var pairs = Enumerable.Range(0, 12).Select(_ => new TaskCompletionSource()).ToList();
+        Provider.Override = request =>
+        {
+            var (pair, position) = Math.DivRem(Interlocked.Increment(ref arrived) - 1, 2);
+            var hasPartner = position == 1 ? pairs[pair].TrySetResult() : pairs[pair].Task.Wait(HangGuard.Timeout);
+            return hasPartner ? Route(request) : ContractProvider.Error(401, "The request ran alone.");
+        };
+        Folder.WriteTable([.. Enumerable.Repeat("fees", 24)]);
+
+        Assert.Equal(24, (int)(await RunAsync(0, [.. Prices, "--budget", "3"]))["answered"]!);
+    }
+
+    [Fact]
     public async Task Priced_model_without_a_budget_is_not_asked()
     {
         Assert.Contains("--budget", $"{(await RunAsync(1, Prices))["stopped"]}");
