@@ -52,54 +52,12 @@ public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience, string Origin = "agent");
 
-/// <summary>Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections.</summary>
-/// <param name="TaskType">The task type. The default is all of the caller's.</param>
-/// <param name="RunId">The ID of a run to return instead, rated or not.</param>
-/// <param name="Skipped">The IDs of runs to leave out.</param>
-/// <param name="Rater">The rater that the caller passes to learning.feedback. A reviewer's link is its own rater.</param>
-[Method("review.next", Allow.Dashboard | Allow.Review, ResultText.HasOrigin), Repeatable]
-public sealed record ReviewNext(
-    string? TaskType = null,
-    [RunId] string? RunId = null,
-    [MaxLength(1000), MaxItemLength(64)] IReadOnlyList<string>? Skipped = null,
-    [MaxLength(256)] string? Rater = null
-) : IRequest<ReviewQueue>;
-
 /// <summary>Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.</summary>
 /// <param name="Id">The lesson's whole ID.</param>
 /// <param name="Text">The new text, or the same text to approve the lesson.</param>
 /// <param name="Reject">Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer.</param>
 [Method("review.decide", Allow.Dashboard | Allow.Review, ResultText.Trusted)]
 public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] string? Text = null, bool Reject = false) : IRequest<ReviewedLesson>;
-
-/// <summary>A reviewer's work.</summary>
-/// <param name="Reviewer">The name of the caller's link, or null.</param>
-/// <param name="Run">The run to rate, without its lessons and its feedback. Null if none is waiting.</param>
-/// <param name="Earlier">The calls of the conversation's earlier runs, if this peer can identify them.</param>
-/// <param name="Corrections">The latest 20 runs that the caller corrected or failed, newest first.</param>
-/// <param name="Waiting">The number of runs that await a rating and were not skipped, up to 1,000.</param>
-/// <param name="Notice">The remedy if runs are waiting outside the link's audience, or null.</param>
-public sealed record ReviewQueue(
-    string? Reviewer,
-    Run? Run,
-    IReadOnlyList<TurnCalls> Earlier,
-    IReadOnlyList<ReviewedCorrection> Corrections,
-    int Waiting,
-    string? Notice = null
-);
-
-/// <summary>The calls that followed a user's message.</summary>
-/// <param name="Turn">The message's index in the run's turns.</param>
-/// <param name="Steps">The calls.</param>
-public sealed record TurnCalls(int Turn, IReadOnlyList<KnownStep> Steps);
-
-/// <summary>A correction and its result.</summary>
-/// <param name="RunId">The run's ID.</param>
-/// <param name="Task">The start of the run's task.</param>
-/// <param name="Text">The correction, which is empty for a bare rating.</param>
-/// <param name="Lessons">The current versions of the lessons that it made or supports.</param>
-/// <param name="Explanation">The reason that it has no lesson, or null.</param>
-public sealed record ReviewedCorrection(string RunId, string Task, string Text, IReadOnlyList<ReviewedLesson> Lessons, string? Explanation);
 
 /// <summary>A lesson as a reviewer sees it.</summary>
 /// <param name="Id">The lesson's ID.</param>

@@ -120,6 +120,24 @@ public sealed class DashboardTests : RealTimeTest
         Assert.Equal(JsonNode.Parse(Expected)!.ToJsonString(), seen.ToJsonString());
     }
 
+    public static TheoryData<string> Suites => [.. Directory.GetFiles(NpmFolder.PathOf(Folder), "*.test.mjs").Select(file => Path.GetFileName(file))];
+
+    [ThoroughTheory]
+    [MemberData(nameof(Suites))]
+    public async Task Browser_suite_passes_against_real_peers(string suite)
+    {
+        await RequireBrowserAsync();
+        var start = new ProcessStartInfo("node", ["--test", suite]) { WorkingDirectory = NpmFolder.PathOf(Folder), RedirectStandardOutput = true };
+        start.Environment["HYPERSPACE_DLL"] = Path.Combine(AppContext.BaseDirectory, "hyperspace.dll");
+
+        // Each wait of a suite has its own time limit, and a suite stops its peers itself.
+        using var node = Process.Start(start)!;
+        var report = await node.StandardOutput.ReadToEndAsync();
+        await node.WaitForExitAsync();
+
+        Assert.True(node.ExitCode == 0, report);
+    }
+
     private static async Task RequireBrowserAsync()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);

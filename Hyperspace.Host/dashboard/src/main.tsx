@@ -4,6 +4,7 @@ import { useEffect, useRef } from 'preact/hooks'
 import { useQuery, watch } from './data'
 import { isReviewPage, signIn } from './auth'
 import { connect, connection, peer } from './peer'
+import { segments } from './route'
 import { Circles } from './views/circles'
 import { Health } from './views/health'
 import { LessonPages } from './views/lesson'
@@ -47,12 +48,10 @@ const groups = {
 }
 const views = Object.values(groups).flat()
 
-const route = signal(location.hash)
 const isLinkInvalid = signal(false)
 addEventListener('hashchange', async () => {
   // The user may have pasted a new sign-in link into this tab.
   if (isReviewPage || (await tryLink())) location.reload()
-  else route.value = location.hash
 })
 
 async function tryLink(): Promise<boolean> {
@@ -88,7 +87,7 @@ const ReviewPage = () =>
   )
 
 function App() {
-  const [name = '', ...rest] = route.value.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
+  const [name = '', ...rest] = segments.value
   const view = views.find(v => v.name === name) ?? views[0]!
   const info = useQuery(() => peer.node.info())
   const main = useRef<HTMLElement>(null)

@@ -1,10 +1,11 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { ReviewQueue, ReviewedCorrection, ReviewedLesson, Run, TurnCalls } from '../../../../sdk/typescript/src/api'
+import type { ReviewQueue, ReviewedCorrection, Run, TurnCalls } from '../../../../sdk/typescript/src/api'
 import { getRater, isReviewPage } from '../auth'
-import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Status, When } from '../components'
+import { Card, Empty, Field, When } from '../components'
 import { count, number, pretty } from '../format'
 import { generation, peer } from '../peer'
 import { Transcript } from './runs'
+import { TaughtLesson } from './taught'
 
 const pollInterval = 5000
 const maxSkipped = 1000
@@ -178,48 +179,7 @@ const Correction = ({ of: item, onOpen, onChanged }: { of: ReviewedCorrection; o
         <p><b>You:</b> {item.text || 'marked it as wrong'}</p>
       </div>
       {item.explanation && <small>{item.explanation}</small>}
-      {item.lessons.map(lesson => <Lesson key={lesson.id} of={lesson} onChanged={onChanged} />)}
+      {item.lessons.map(lesson => <TaughtLesson key={lesson.id} of={lesson} onChanged={onChanged} />)}
     </div>
   </li>
 )
-
-function Lesson({ of: lesson, onChanged }: { of: ReviewedLesson; onChanged(): void }) {
-  const [action, setAction] = useState<'approve' | 'reword' | 'reject'>()
-  const dialog = { onClose: () => setAction(undefined), onDone: () => (setAction(undefined), onChanged()) }
-  return (
-    <div class="taught">
-      <p><LessonText of={lesson.text} /></p>
-      <small>
-        <Status of={lesson.status} />
-        {lesson.explanation && <span>because {lesson.explanation}</span>}
-        {lesson.status === 'held' && <button class="plain" onClick={() => setAction('approve')}>Approve</button>}
-        {lesson.status !== 'retired' && <button class="plain" onClick={() => setAction('reword')}>Reword</button>}
-        {lesson.status !== 'retired' && <button class="plain" onClick={() => setAction('reject')}>Reject</button>}
-      </small>
-      {action === 'approve' && (
-        <Confirm title="Approve the lesson" action="Approve" subject={<blockquote>{lesson.text}</blockquote>} submit={() => peer.review.decide({ id: lesson.id, text: lesson.text })} {...dialog}>
-          Agents and workers then receive it with any customer’s task.
-        </Confirm>
-      )}
-      {action === 'reword' && <Reword lesson={lesson} {...dialog} />}
-      {action === 'reject' && (
-        <Confirm title="Reject the lesson" action="Reject" danger subject={<blockquote>{lesson.text}</blockquote>} submit={() => peer.review.decide({ id: lesson.id, reject: true })} {...dialog}>
-          This peer’s agents stop receiving it, and so do the circle’s if this peer is an admin. Only the operator can restore it.
-        </Confirm>
-      )}
-    </div>
-  )
-}
-
-function Reword({ lesson, onClose, onDone }: DialogProps & { lesson: ReviewedLesson }) {
-  const [text, setText] = useState(lesson.text)
-  return (
-    <Dialog title="Reword the lesson" onClose={onClose}>
-      <Form action="Save" submit={() => peer.review.decide({ id: lesson.id, text })} onDone={onDone} onCancel={onClose}>
-        <Field label="Lesson" hint="Saving approves it. Agents receive your wording with any customer’s task.">
-          {id => <textarea id={id} rows={4} required autofocus value={text} onInput={e => setText(e.currentTarget.value)} />}
-        </Field>
-      </Form>
-    </Dialog>
-  )
-}
