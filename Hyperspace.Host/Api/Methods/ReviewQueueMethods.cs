@@ -2,11 +2,7 @@ using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -17,18 +13,10 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxTaskLength = 200;
-    private const int MaxReplacements = 32;
 
-    // A reviewer is a person, who also reads and changes the lessons that are hidden from a tenant. FindLessonAsync confines this scope.
-    private ProjectScope PersonScope => actors.Scope with { TaskTypes = null, Origin = TextOrigin.Person };
+    private readonly ReviewedLessonMethods _lessons = new(actors, inventory);
 
-    public IEnumerable<ApiMethod> All() =>
-        [
-            ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct)),
-            ApiMethod.Create((Dto.ReviewDecide request, CancellationToken ct) => DecideAsync(request, ct)),
-        ];
-
-    private static Dto.ReviewedLesson ToApi(LessonInfo lesson) => new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation);
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct)), .. _lessons.All()];
 
     private async Task<Dto.ReviewQueue> GetNextAsync(Dto.ReviewNext request, CancellationToken cancellationToken)
     {
@@ -38,9 +26,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         List<Dto.ReviewedCorrection> corrections = [];
         foreach (var traced in desk.ListCorrections(reviewer))
         {
-            var ids = await ListLessonsAsync(traced, cancellationToken);
-            var found = await Task.WhenAll(ids.Select(id => FindCurrentAsync(id, cancellationToken)));
-            var lessons = found.OfType<LessonInfo>().Select(ToApi).Distinct().ToList();
+            var lessons = await _lessons.ListTaughtAsync(traced, cancellationToken);
             corrections.Add(
                 new(traced.RunId, Truncation.ToLength(traced.Task, MaxTaskLength), traced.Text, lessons, lessons is [] ? traced.Explanation : null)
             );
@@ -68,17 +54,6 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         return queue;
     }
 
-    private async Task<IEnumerable<string>> ListLessonsAsync(TracedCorrection traced, CancellationToken cancellationToken)
-    {
-        if (traced.WorkerRun is not var (taskType, citation))
-        {
-            return traced.Lessons;
-        }
-
-        var lessons = await inventory.ListAsync(PersonScope, taskType, cancellationToken);
-        return lessons.Where(entry => entry.Lesson.Sources.Contains(citation)).Select(entry => entry.Id);
-    }
-
     // A link keeps its audience when the peer enters a circle, but the agents' new runs go to that circle.
     private async Task<string?> ExplainOtherAudienceAsync(Reviewer reviewer)
     {
@@ -98,58 +73,4 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
     }
 
     private Dto.Run? ToApi(ListedRun? found) => found is null ? null : ApiResults.From(found.Run, directory) with { Turns = RunMethods.ToTurns(found) };
-
-    private async Task<Dto.ReviewedLesson> DecideAsync(Dto.ReviewDecide request, CancellationToken cancellationToken)
-    {
-        if (RequestScope.Caller.ReviewLink is null)
-        {
-            RequestScope.Caller.RequirePerson();
-        }
-
-        if (request.Reject == (request.Text is not null))
-        {
-            throw JsonRpcException.BadParams("Nothing was changed. Pass either the new 'text', or 'reject'.");
-        }
-
-        if (
-            await FindLessonAsync(request.Id, cancellationToken)
-            is not { Evidence.Check: not null, Stage.Kind: not StageKind.Retired, Audience.IsPublic: false } old
-        )
-        {
-            const string Message =
-                "Nothing was changed: a reviewer changes only current, unpublished lessons from feedback on their task types. Ask the operator.";
-            throw JsonRpcException.FromRefusal(new(ErrorCodes.NotFound, Message));
-        }
-
-        if (request.Text is not { } text)
-        {
-            await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(old.TaskType, old.Id), null, cancellationToken, PersonScope);
-            var rejected = await FindLessonAsync(old.Id, cancellationToken);
-            return ToApi(rejected ?? old);
-        }
-
-        // As a convention, the text reaches no other task type and no coding agent's hook.
-        var add = new LessonCommands.Add(old.TaskType, text)
-        {
-            Replaces = old.Id,
-            Project = old.Project,
-            IsConvention = true,
-            Reviewer = RequestScope.Caller.ReviewLink ?? "",
-        };
-        return ToApi(await actors.AskAsync<ActorKeys.Learning, LessonInfo>(add, null, cancellationToken, PersonScope));
-    }
-
-    private async Task<LessonInfo?> FindCurrentAsync(string id, CancellationToken cancellationToken)
-    {
-        var lesson = await FindLessonAsync(id, cancellationToken);
-        for (var i = 0; i < MaxReplacements && lesson?.ReplacedBy is { } next; i++)
-        {
-            lesson = await FindLessonAsync(next, cancellationToken);
-        }
-
-        return lesson;
-    }
-
-    private async Task<LessonInfo?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
-        (await inventory.FindAsync(PersonScope, id, cancellationToken)).Find(entry => entry.Id == id && actors.Scope.Allows(entry.TaskType))?.Lesson;
 }
