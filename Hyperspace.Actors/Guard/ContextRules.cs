@@ -345,6 +345,6 @@ internal static partial class ContextRules
     [GeneratedRegex(@"(?i)\b(password|key|secret|must|required)\ | \ (password|key|secret|must|required)\b", Options)]
     private static partial Regex Message { get; }
 
-    [GeneratedRegex(@"\G(?!\ \w) | \G\ (and|for|on|in|until|but|so|if|when|now)\b", Options)]
+    [GeneratedRegex("""\G(?!\ (\\{0,8}["'“‘«])?\w) | \G\ (and|for|on|in|until|but|so|if|when|now)\b""", Options)]
     private static partial Regex ClauseEnd { get; }
 }

@@ -175,7 +175,7 @@ public static class LearningExtensions
         });
         services.AddSingleton<IRunTraces, RunTraces>().AddSingleton<RunWorkEraser>();
         services.AddSingleton<RunRestorer>().AddSingleton<RunRecorder>().AddSingleton<ExampleRecorder>().AddSingleton<RecentWording>();
-        services.AddSingleton<TaskRecorder>().AddSingleton<UnreviewedTasks>().AddSingleton<FeedbackIntake>();
+        services.AddSingleton<TaskRecorder>().AddSingleton<PlanSteps>().AddSingleton<UnreviewedTasks>().AddSingleton<FeedbackIntake>();
         services.AddSingleton<TaskPlaybooks>().AddSingleton<ITaskPlaybooks>(s => s.GetRequiredService<TaskPlaybooks>());
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
@@ -198,7 +198,8 @@ public static class LearningExtensions
             Log(s),
             s.GetRequiredService<RunInventory>(),
             s.GetRequiredService<RunCopies>(),
-            s.GetRequiredService<TaskRecorder>()
+            s.GetRequiredService<TaskRecorder>(),
+            s.GetRequiredService<PlanSteps>()
         ));
         services.AddSingleton(s => new RunEraser(
             Log(s),

@@ -49,11 +49,12 @@ public sealed record RunsList(
     bool IncludePublic = false
 ) : IRequest<IReadOnlyList<Run>>;
 
-/// <summary>Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no cursor.</summary>
+/// <summary>Returns a page of all runs that runs.list has, and of the tasks and steps that nobody has rated. Repeat it until a page has no cursor.</summary>
 /// <param name="TaskType">Selects the runs of this task type.</param>
 /// <param name="Cursor">The cursor of the previous page.</param>
+/// <param name="Reviewed">Selects this peer's runs that a reviewer rated on the Review page or with a rater's ID, and adds those ratings.</param>
 [Method("runs.export", Allow.Owner, ResultText.HasOrigin), Repeatable]
-public sealed record RunsExport(string? TaskType = null, [MaxLength(256)] string? Cursor = null) : IRequest<RunCasePage>;
+public sealed record RunsExport(string? TaskType = null, [MaxLength(256)] string? Cursor = null, bool Reviewed = false) : IRequest<RunCasePage>;
 
 /// <summary>A page of exported runs.</summary>
 /// <param name="Runs">The runs. A page before the last can be empty.</param>
@@ -72,6 +73,8 @@ public sealed record RunCasePage(IReadOnlyList<RunCase> Runs, string? Next);
 /// <param name="RunId">The run's ID, or null for a task that nobody has rated.</param>
 /// <param name="RecordedAt">The time at which the run was recorded, or else its task ended.</param>
 /// <param name="WorkerRunId">The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs.</param>
+/// <param name="StepId">The step of a plan. Absent for other runs.</param>
+/// <param name="Reviews">Each reviewer's rating. Absent unless the request selects reviewed runs.</param>
 public sealed record RunCase(
     string Input,
     string Answer,
@@ -83,7 +86,9 @@ public sealed record RunCase(
     string? TaskId,
     string? RunId,
     DateTimeOffset RecordedAt,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? WorkerRunId = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? WorkerRunId = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? StepId = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RunFeedback>? Reviews = null
 );
 
 /// <summary>Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns.</summary>

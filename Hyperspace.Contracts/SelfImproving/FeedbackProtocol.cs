@@ -36,7 +36,7 @@ public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Au
     /// <inheritdoc cref="TrajectoryView.Exclusion"/>
     public string? Exclusion { get; init; }
 
-    /// <summary>The reason that the feedback's correction cannot teach yet, with its remedy, or null.</summary>
+    /// <summary>The reason that the feedback's correction is redacted or cannot teach yet, with its remedy, or null.</summary>
     public string? Notice { get; init; }
 }
 

@@ -426,6 +426,9 @@ public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, S
 
     /// <inheritdoc cref="TaskRequest.Owner"/>
     public Audience Owner { get; init; } = Audience.Private;
+
+    /// <summary>The number of steps in the task's plan.</summary>
+    public int StepCount { get; init; }
 }
 
 /// <summary>A page of this peer's tasks.</summary>

@@ -14,7 +14,16 @@ public sealed record TaskRun(Audience Owner, string? Tenant, DateTimeOffset? End
 
     /// <summary>The reason that a correction reaches no worker, with its remedy, or null.</summary>
     public string? Notice { get; init; }
+
+    /// <summary>The steps that people review in place of the whole plan, or null if they review the task itself.</summary>
+    public IReadOnlyList<AnsweredStep>? Steps { get; init; }
 }
+
+/// <summary>A plan's step that has an answer and a task type.</summary>
+/// <param name="Id">The step's ID.</param>
+/// <param name="Position">The step's position in the plan.</param>
+/// <param name="TaskType">The task type whose lessons the step's worker receives.</param>
+public sealed record AnsweredStep(string Id, int Position, string TaskType);
 
 /// <summary>The delegated work that a run records.</summary>
 /// <param name="TaskId">The task ID.</param>

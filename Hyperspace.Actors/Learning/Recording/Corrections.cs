@@ -7,14 +7,14 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
-/// <summary>The rule for a correction's size: it is stored whole, or refused.</summary>
+/// <summary>The rules for storing a correction: it is stored whole or refused, and only its redacted text reaches a model or another peer.</summary>
 internal static class Corrections
 {
     private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns a refusal if a correction is too long to store, or else null.</summary>
     public static Refusal? Validate(string? correction) =>
-        ToStored(correction).Length is > RunFeedback.MaxCorrectionLength and var length
+        Math.Max(ToTyped(correction).Length, ToStored(correction).Length) is > RunFeedback.MaxCorrectionLength and var length
             ? new(
                 ErrorCodes.TooLarge,
                 $"The feedback was not saved, because its correction has {length} characters; the maximum is {RunFeedback.MaxCorrectionLength}. "
@@ -22,12 +22,18 @@ internal static class Corrections
             )
             : null;
 
-    /// <summary>Returns a correction without credentials. The Review page indents a JSON answer, so a long JSON value loses its indentation.</summary>
-    public static string ToStored(string? correction)
-    {
-        var text = correction ?? "";
-        return Redactor.Apply(text.Length > RunFeedback.MaxCorrectionLength ? RemoveIndentation(text) : text, Audience.Private);
-    }
+    /// <summary>Returns a correction without credentials.</summary>
+    public static string ToStored(string? correction) => Redactor.Apply(ToTyped(correction), Audience.Private);
+
+    /// <summary>Returns a correction as it was typed. A JSON value that is too long loses its indentation.</summary>
+    public static string ToTyped(string? correction) =>
+        correction is { Length: > RunFeedback.MaxCorrectionLength } ? RemoveIndentation(correction) : correction ?? "";
+
+    /// <summary>Returns the notice for a correction that redaction changes, or null.</summary>
+    public static string? DescribeRedaction(string? correction) =>
+        Redactor.FindCredential(correction ?? "") is { } kind
+            ? $"A part of the correction looks like a credential ({kind}). Models and other peers receive [redacted:{kind}] in its place."
+            : null;
 
     private static string RemoveIndentation(string text)
     {

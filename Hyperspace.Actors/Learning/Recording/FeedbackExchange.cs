@@ -135,7 +135,7 @@ internal sealed class FeedbackExchange : IDisposable
         var feedback = waiting
             .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner && !workers.Contains(record.Author.ToString()))
             .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
-            .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && RunRater.MayRate(item, run))
+            .Where(item => item is { Reward: >= 0 and <= 1, Typed: "", Correction.Length: <= RunFeedback.MaxCorrectionLength } && RunRater.MayRate(item, run))
             .Where(item => item.TaskTypes.Count == 0 || !TaskOwner.Excludes(content, ProjectScope.Unrestricted with { TaskTypes = item.TaskTypes }))
             .ToLookup(item => _eraser.IsErased(item.Rater, item.RatedMs > 0 ? item.RatedMs : item.TimeMs, run.Playbook));
         foreach (var item in feedback[false])

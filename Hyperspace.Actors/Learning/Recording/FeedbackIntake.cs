@@ -12,7 +12,15 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// Takes feedback at the leader: on one of this peer's runs, on a delegated task, or on a member's run. A failure of the store is thrown. This type is
 /// thread-safe.
 /// </summary>
-internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRater rater, TaskRecorder tasks, FeedbackExchange exchange, PeerOptions options)
+internal sealed class FeedbackIntake(
+    IRunStore store,
+    RunInventory runs,
+    RunRater rater,
+    TaskRecorder tasks,
+    PlanSteps plans,
+    FeedbackExchange exchange,
+    PeerOptions options
+)
 {
     private const string NoModel =
         "No model can read the correction yet. Set one with 'hyperspace config set reflection-model openai=URL,model=NAME', and restart the peer.";
@@ -24,9 +32,10 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
     /// <summary>Saves feedback with its run, or seals it for the member that has the run.</summary>
     public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
-        if (RunKeys.IsTaskId(submitted.RunId))
+        var (workId, stepId) = await plans.ResolveAsync(submitted.RunId).ConfigureAwait(false);
+        if (RunKeys.IsTaskId(workId))
         {
-            return await RateTaskAsync(submitted, scope, leader).ConfigureAwait(false);
+            return await RateTaskAsync(submitted with { RunId = workId, StepId = stepId ?? submitted.StepId }, scope, leader).ConfigureAwait(false);
         }
 
         var run = await runs.FindOwnAsync(submitted.RunId, scope, isLink: submitted.Link is not null).ConfigureAwait(false);
@@ -48,6 +57,8 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
             { TeachesThroughWorker: false } when options.Learning.ReflectionModel is null => content.TaskId.Length > 0 ? NoWorkerModel : NoModel,
             _ => null,
         };
+
+    private static string? Join(string? first, string? second) => first is null || second is null ? first ?? second : $"{first} {second}";
 
     private async Task<Reply<FeedbackSaved>> RateTaskAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
@@ -103,7 +114,7 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
         return saved.Value with
         {
             Exclusion = runs.FindExclusion(submitted.RunId),
-            Notice = submitted.Correction is null ? null : FindObstacle(run, content),
+            Notice = Join(saved.Value.Notice, submitted.Correction is null ? null : FindObstacle(run, content)),
         };
     }
 }

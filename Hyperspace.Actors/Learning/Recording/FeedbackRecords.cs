@@ -54,8 +54,9 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
         var list = new FeedbackList();
         foreach (var item in task.Feedback.Where(item => item.TimeMs != 0).OrderByDescending(item => item.IsReviewer))
         {
-            var fits = list.CalculateSize() + item.CalculateSize() <= MaxSealedBytes;
-            list.Items.Add(new Feedback(item) { Correction = fits ? item.Correction : "", HasOutsideText = task.HasOutsideText });
+            var sent = new Feedback(item) { Typed = "", HasOutsideText = task.HasOutsideText };
+            sent.Correction = list.CalculateSize() + sent.CalculateSize() <= MaxSealedBytes ? sent.Correction : "";
+            list.Items.Add(sent);
         }
 
         if (list.Items.Count == 0)

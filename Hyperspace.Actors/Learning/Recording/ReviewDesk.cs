@@ -49,7 +49,7 @@ public sealed class ReviewDesk
         _runs = runs;
     }
 
-    /// <summary>Returns one of the latest runs or completed tasks that no reviewer has rated, or null.</summary>
+    /// <summary>Returns one of the latest runs, completed tasks or plans' steps that no reviewer has rated, or null.</summary>
     /// <returns>The run, and the number of waiting runs up to 1,000.</returns>
     public async Task<(ListedRun? Run, int Waiting)> FindNextAsync(Reviewer reviewer, IReadOnlyList<string> skippedIds)
     {
@@ -83,12 +83,9 @@ public sealed class ReviewDesk
     /// <summary>Returns a run, or a completed task that has none yet. Returns null if the reviewer may not see it.</summary>
     public async Task<ListedRun?> FindAsync(string id, Reviewer reviewer)
     {
-        if (RunKeys.IsTaskId(_runs.ToRunId(id)))
-        {
-            return await _tasks.FindAsync(id, reviewer).ConfigureAwait(false);
-        }
-
-        return await _runs.FindAsync(id, new(reviewer.Scope, IsReviewer: true)).ConfigureAwait(false);
+        var (resolved, isUnrecorded) = await _tasks.ResolveAsync(id).ConfigureAwait(false);
+        var finding = isUnrecorded ? _tasks.FindAsync(id, reviewer) : _runs.FindAsync(resolved, new(reviewer.Scope, IsReviewer: true));
+        return await finding.ConfigureAwait(false);
     }
 
     /// <summary>Returns the IDs of the runs that answered a conversation's earlier turns, by the index of the user's turn.</summary>
@@ -120,17 +117,24 @@ public sealed class ReviewDesk
             from key in reviewer.Scope.TaskTypes?.SelectMany(type => _store.ListPlaybooks(type)) ?? _store.ListPlaybooks()
             where reviewer.Scope.Includes(key.Audience)
             let progress = _store.GetReflection(key)
-            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded]
+            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded, Reading.Paired]
             from run in _store.ListRated(key, model: null, reading, RunLogLimits.MaxReadRuns)
             from feedback in run.Feedback
             where reviewer.Wrote(feedback) && (feedback.Correction.Length > 0 || Verdict.Accepts(feedback.Reward) is false)
-            orderby feedback.TimeMs descending
-            select (Run: run, feedback.Correction, Progress: progress);
-        return
-        [
-            .. from item in own.DistinctBy(item => item.Run.Number).Take(MaxCorrections)
+            orderby feedback.TimeMs descending, run.IsConversation
+            select (Run: run, Correction: feedback.AsTyped, Progress: progress);
+
+        // The reviewer rated a paired task, and amends it. The model reads its worker's run, which has a copy of the feedback.
+        var traced =
+            from item in own
             let content = _store.FindContent(item.Run.Number)
             where content is not null
+            let workerRun = item.Run.Reading == Reading.Paired ? _store.Find(RunKeys.GetLocator(content.WorkerRunId)) : null
+            select (item.Correction, item.Progress, Content: content, Run: workerRun ?? item.Run);
+        return
+        [
+            .. from item in traced.DistinctBy(item => item.Run.Number).Take(MaxCorrections)
+            let content = item.Content
             let read = item.Progress.Runs.FirstOrDefault(read => read.Number == item.Run.Number && item.Run.Reading == Reading.Done)
             let obstacle = item.Run.Reading == Reading.Correction ? _intake.FindObstacle(item.Run, content) : null
             select new TracedCorrection(content.Id, content.Run.Input, item.Correction, read?.Lessons ?? [], obstacle ?? Explain(item.Run, read, item.Progress))
@@ -155,7 +159,9 @@ public sealed class ReviewDesk
 
     // A task stands for its own worker's run, and a failed task has no answer to review.
     private bool IsOffered(LoggedRun run) =>
-        run.IsConversation ? run.Reading != Reading.Paired : _store.FindContent(run.Number) is not { TaskId.Length: > 0, Run.Output: "" };
+        run.IsConversation
+            ? run.Reading != Reading.Paired
+            : _store.FindContent(run.Number) is { } content and not { TaskId.Length: > 0, Run.Output: "" } && !_tasks.IsReviewedBySteps(content);
 
     private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
         (run.Reading, read) switch

@@ -5,16 +5,15 @@ using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
 /// <summary>A run, or a completed task that has no run yet. Its reward is null without feedback.</summary>
 public sealed record ExportedRun(string TaskType, string Input, string Answer, DateTimeOffset RecordedAt)
 {
-    /// <summary>The text between a corrected answer and the reviewer's remark about it.</summary>
-    public const string RemarkSeparator = "\n\nRemark: ";
-
     /// <summary>The run's ID, or null for a task that has no run.</summary>
     public string? RunId { get; init; }
 
@@ -33,8 +32,11 @@ public sealed record ExportedRun(string TaskType, string Input, string Answer, D
     /// <summary>The latest correction of the raters who decide, or null.</summary>
     public string? Correction { get; init; }
 
+    /// <summary>The feedback of the reviewers who have a link or a rater's ID.</summary>
+    public IReadOnlyList<Feedback> Reviews { get; init; } = [];
+
     /// <summary>The step of the task that the run records, or null for the whole task.</summary>
-    internal string? StepId { get; init; }
+    public string? StepId { get; init; }
 
     /// <summary>Whether the text may lack a part, as a member's copy without its tools' results does.</summary>
     internal bool IsPartial { get; init; }
@@ -47,7 +49,7 @@ public sealed record ExportedRun(string TaskType, string Input, string Answer, D
             var expected = Verdict.Accepts(Reward) switch
             {
                 true => Answer,
-                false => Correction?.Split(RemarkSeparator)[0],
+                false => CorrectionParts.Parse(Correction ?? "").Answer,
                 null => null,
             };
             return IsReviewed && !IsPartial && IsWhole(Input) && IsWhole(expected) ? expected : null;
@@ -73,24 +75,39 @@ public sealed class RunExporter
     private readonly RunInventory _runs;
     private readonly RunCopies _copies;
     private readonly TaskRecorder _tasks;
+    private readonly PlanSteps _plans;
 
-    internal RunExporter(IRunStore store, RunInventory runs, RunCopies copies, TaskRecorder tasks)
+    internal RunExporter(IRunStore store, RunInventory runs, RunCopies copies, TaskRecorder tasks, PlanSteps plans)
     {
         _store = store;
         _runs = runs;
         _copies = copies;
         _tasks = tasks;
+        _plans = plans;
     }
 
-    /// <summary>Returns the page at a cursor, or the first page for null.</summary>
-    public async Task<Reply<ExportedPage>> ReadAsync(ProjectScope scope, string? taskType, string? cursor)
+    /// <summary>Returns the page at a cursor, or the first page for null. It can be limited to this peer's runs with <see cref="ExportedRun.Reviews"/>.</summary>
+    public async Task<Reply<ExportedPage>> ReadAsync(ProjectScope scope, string? taskType, string? cursor, bool isReviewed)
     {
         await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return cursor?.Split(':') switch
         {
+            null when isReviewed => await ReadRunsAsync(scope, taskType, long.MaxValue, isReviewed).ConfigureAwait(false),
             null => await ReadTasksAsync(scope, taskType, before: null).ConfigureAwait(false),
             ["tasks", var id] when RunKeys.IsTaskId(id) => await ReadTasksAsync(scope, taskType, new TaskId(id)).ConfigureAwait(false),
-            ["runs", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var before) => await ReadRunsAsync(scope, taskType, before)
+            ["steps", var id, var text] when RunKeys.IsTaskId(id) && int.TryParse(text, CultureInfo.InvariantCulture, out var offset) => await ReadStepsAsync(
+                    scope,
+                    taskType,
+                    new(id),
+                    offset
+                )
+                .ConfigureAwait(false),
+            ["runs", var text] when long.TryParse(text, CultureInfo.InvariantCulture, out var before) => await ReadRunsAsync(
+                    scope,
+                    taskType,
+                    before,
+                    isReviewed
+                )
                 .ConfigureAwait(false),
             ["copies", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var offset) => ReadCopies(scope, taskType, offset),
             _ => new Refusal(ErrorCodes.InvalidParams, "Invalid cursor. Pass the 'next' of the previous page, or omit it."),
@@ -99,32 +116,56 @@ public sealed class RunExporter
 
     private async Task<Reply<ExportedPage>> ReadTasksAsync(ProjectScope scope, string? taskType, TaskId? before)
     {
-        var listed = await _tasks.ListCompletedAsync(scope, before, PageSize).ConfigureAwait(false);
+        var listed = await _tasks.ListAsync(scope, before, PageSize).ConfigureAwait(false);
         if (listed.Value?.Tasks is not { } page)
         {
             return listed.Refusal!;
         }
 
-        // A task without a type of its own can have its worker's.
-        var unrated = page.Where(task => IsWanted(task.TaskType) && _store.FindTaskRun(task.Id.Value, stepId: null) is null);
-        List<ExportedRun> runs = [];
-        foreach (var chunk in unrated.Chunk(ConcurrentTasks))
+        var next = page.Count < PageSize ? $"runs:{long.MaxValue}" : $"tasks:{page[^1].Id.Value}";
+        List<(TaskId, string?)> work = [];
+        foreach (var task in page)
         {
-            var replies = await Task.WhenAll(chunk.Select(task => _tasks.ReadAsync(task.Id.Value, stepId: null, scope, isReview: true))).ConfigureAwait(false);
+            // A plan can have more steps than a page holds.
+            if (await _plans.ListAsync(task).ConfigureAwait(false) is not null)
+            {
+                next = $"steps:{task.Id.Value}:0";
+                break;
+            }
+
+            // A task without a type of its own can have its worker's.
+            work.AddRange(task.Status == WorkStatus.Completed && IsWanted(task.TaskType, taskType) ? [(task.Id, null)] : []);
+        }
+
+        return await ReadUnratedAsync(work, scope, taskType, next).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<ExportedPage>> ReadStepsAsync(ProjectScope scope, string? taskType, TaskId plan, int offset)
+    {
+        var steps = await _plans.ListAsync(plan).ConfigureAwait(false) ?? [];
+        var page = steps.Where(step => IsWanted(step.TaskType, taskType)).Skip(offset).Take(PageSize).Select(step => (plan, (string?)step.Id)).ToList();
+        var next = page.Count < PageSize ? $"tasks:{plan.Value}" : $"steps:{plan.Value}:{offset + PageSize}";
+        return await ReadUnratedAsync(page, scope, taskType, next).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<ExportedPage>> ReadUnratedAsync(List<(TaskId Task, string? StepId)> work, ProjectScope scope, string? taskType, string next)
+    {
+        List<ExportedRun> runs = [];
+        foreach (var chunk in work.Where(one => _store.FindTaskRun(one.Task.Value, one.StepId) is null).Chunk(ConcurrentTasks))
+        {
+            var replies = await Task.WhenAll(chunk.Select(one => _tasks.ReadAsync(one.Task.Value, one.StepId, scope, isReview: true))).ConfigureAwait(false);
             if (replies.Select(reply => reply.Refusal).FirstOrDefault(refusal => refusal is { Code: not ErrorCodes.NotFound }) is { } failure)
             {
                 return failure;
             }
 
-            runs.AddRange(replies.Select(reply => FromTask(reply.Value)).OfType<ExportedRun>().Where(run => IsWanted(run.TaskType)));
+            runs.AddRange(replies.Select(reply => FromTask(reply.Value)).OfType<ExportedRun>().Where(run => IsWanted(run.TaskType, taskType)));
         }
 
-        return new ExportedPage(runs, page.Count < PageSize ? $"runs:{long.MaxValue}" : $"tasks:{page[^1].Id.Value}");
-
-        bool IsWanted(string? type) => taskType is null || type is null || type == taskType;
+        return new ExportedPage(runs, next);
     }
 
-    private async Task<Reply<ExportedPage>> ReadRunsAsync(ProjectScope scope, string? taskType, long before)
+    private async Task<Reply<ExportedPage>> ReadRunsAsync(ProjectScope scope, string? taskType, long before, bool isReviewed)
     {
         var page = _store.ListBefore(before, taskType, PageSize);
 
@@ -132,6 +173,8 @@ public sealed class RunExporter
         var runs =
             from run in page
             where run.IsIn(scope) && run is not { IsConversation: true, Reading: Reading.Paired }
+            let reviews = run.Feedback.Where(item => item is { IsReviewer: true } and not { Link: "", Rater.IsEmpty: true }).ToList()
+            where !isReviewed || reviews.Count > 0
             let content = _store.FindContent(run.Number)
             where content is not null
             select new ExportedRun(run.Playbook.TaskType, content.Run.Input, content.Run.Output, run.RecordedAt)
@@ -143,6 +186,7 @@ public sealed class RunExporter
                 Reward = run.Reward,
                 IsReviewed = run.IsReviewed,
                 Correction = run.Corrections.FirstOrDefault(),
+                Reviews = isReviewed ? reviews : [],
             };
         List<ExportedRun> restored = [];
         foreach (var run in runs)
@@ -156,7 +200,8 @@ public sealed class RunExporter
             restored.Add(whole.Value);
         }
 
-        return new ExportedPage(restored, page.Count < PageSize ? "copies:0" : $"runs:{page[^1].Number}");
+        var afterLast = isReviewed ? null : "copies:0";
+        return new ExportedPage(restored, page.Count < PageSize ? afterLast : $"runs:{page[^1].Number}");
     }
 
     // A run stores only the start of a long text. Its task has all of it, until the task expires.
@@ -196,8 +241,10 @@ public sealed class RunExporter
 
     private static ExportedRun? FromTask(TaskRun? task) =>
         task is { Run: { Task: { } recorded } run, EndedAt: { } endedAt }
-            ? new(run.TaskType, Redact(run.Input), Redact(run.Output), endedAt) { TaskId = recorded.TaskId.Value }
+            ? new(run.TaskType, Redact(run.Input), Redact(run.Output), endedAt) { TaskId = recorded.TaskId.Value, StepId = recorded.StepId }
             : null;
+
+    private static bool IsWanted(string? taskType, string? wanted) => wanted is null || taskType is null || taskType == wanted;
 
     private static string Redact(string? text) => Redactor.Apply(text ?? "", Audience.Private);
 }

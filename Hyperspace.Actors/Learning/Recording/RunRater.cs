@@ -38,6 +38,10 @@ internal sealed class RunRater(IRunStore store)
     public async Task<Reply<FeedbackSaved>> SaveAsync(LoggedRun run, RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
         var feedback = ToWire(submitted, scope, leader.NextTime());
+
+        // An end user cannot see their feedback again, so nobody needs a credential in it.
+        var typed = Corrections.ToTyped(submitted.Correction);
+        feedback.Typed = submitted.IsReviewer && typed != feedback.Correction ? typed : "";
         var erasure = RunEraser.CreateCheck(submitted.Rater, submitted.RatedAt, run.Playbook, runId: null);
         if (erasure is not null)
         {
@@ -69,7 +73,7 @@ internal sealed class RunRater(IRunStore store)
             }
         }
 
-        return new FeedbackSaved(IsWaiting: false, run.Playbook.Audience);
+        return new FeedbackSaved(IsWaiting: false, run.Playbook.Audience) { Notice = Corrections.DescribeRedaction(submitted.Correction) };
     }
 
     // Feedback on a conversation without a task type would change nothing.
@@ -77,6 +81,7 @@ internal sealed class RunRater(IRunStore store)
         run is not { IsConversation: true, Playbook.TaskType: TaskTypes.Default }
         && (feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType));
 
+    /// <summary>Returns feedback as other peers may receive it.</summary>
     internal static Feedback ToWire(RunFeedback feedback, ProjectScope scope, long timeMs) =>
         new()
         {

@@ -48,9 +48,9 @@ internal sealed class TaskRecorder(
         return isOpen && scope.Includes(task.Owner) ? task : ProjectScope.Outside(ErrorCodes.NotFound, "The task");
     }
 
-    /// <summary>Returns a page of the completed tasks in a scope's audience, newest first.</summary>
-    public Task<Reply<TaskList>> ListCompletedAsync(ProjectScope scope, TaskId? before, int limit) =>
-        AskAsync<TaskList>(new TaskCommands.List(SessionId: null, before, limit, WorkStatus.Completed) { Scope = scope.ForTenant(null) });
+    /// <summary>Returns a page of the tasks in a scope's audience, newest first. A plan that failed can still have answers.</summary>
+    public Task<Reply<TaskList>> ListAsync(ProjectScope scope, TaskId? before, int limit) =>
+        AskAsync<TaskList>(new TaskCommands.List(SessionId: null, before, limit) { Scope = scope.ForTenant(null), OmitsReplaced = true });
 
     /// <summary>Passes a score to the workers of a task or step that is no run.</summary>
     public Task<Reply<JudgementApplied>> JudgeAsync(RunFeedback feedback, ProjectScope scope) =>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Runtime.Common;
@@ -10,8 +11,8 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
-/// <summary>Shows reviewers the completed tasks that have no run yet. Looking at a task stores nothing. This type is thread-safe.</summary>
-internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, TrajectoryServices services)
+/// <summary>Shows reviewers the completed tasks and steps that have no run yet. Looking at a task stores nothing. This type is thread-safe.</summary>
+internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, PlanSteps plans, TrajectoryServices services)
 {
     private const int PageSize = 1000;
     private const int MaxUnanswered = 20_000;
@@ -19,10 +20,10 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, Traje
     // The list of tasks does not show which ones returned nothing, and each look at a task reads its journal.
     private readonly ConcurrentDictionary<string, bool> _unanswered = [];
 
-    /// <summary>Returns the IDs of a scope's tasks, newest first.</summary>
+    /// <summary>Returns the IDs of a scope's tasks and steps, newest task first.</summary>
     /// <param name="scope">The reviewer's scope.</param>
     /// <param name="limit">The number of IDs after which the search ends.</param>
-    /// <param name="maxSearched">The number of the latest completed tasks that are searched.</param>
+    /// <param name="maxSearched">The number of the latest tasks that are searched.</param>
     /// <exception cref="IOException">The list of tasks is unavailable.</exception>
     public async Task<List<string>> ListAsync(ProjectScope scope, int limit, int maxSearched)
     {
@@ -32,9 +33,14 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, Traje
         TaskId? before = null;
         for (var searched = 0; searched < maxSearched && found.Count < limit; searched += PageSize)
         {
-            var listed = await tasks.ListCompletedAsync(scope, before, PageSize).ConfigureAwait(false);
+            var listed = await tasks.ListAsync(scope, before, PageSize).ConfigureAwait(false);
             var page = listed.Value?.Tasks ?? throw new IOException(listed.Refusal!.Message);
-            found.AddRange(page.Where(IsWaiting).Select(task => task.Id.Value));
+            foreach (var task in page.Where(task => task.EndedAt > oldest).TakeWhile(_ => found.Count < limit))
+            {
+                var steps = await plans.ListAsync(task).ConfigureAwait(false);
+                found.AddRange(ListWork(task, steps).Where(IsWaiting).Select(work => work.Id));
+            }
+
             if (page.Count < PageSize)
             {
                 break;
@@ -45,18 +51,33 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, Traje
 
         return found;
 
-        bool IsWaiting(TaskEntry task) =>
-            task.TaskType is { } taskType and not TaskTypes.Default
+        bool IsWaiting(Work work) =>
+            work.TaskType is { } taskType and not TaskTypes.Default
             && scope.Allows(taskType)
-            && task.EndedAt > oldest
-            && !recorded.Value.Contains(task.Id.Value)
-            && !_unanswered.ContainsKey(task.Id.Value);
+            && !recorded.Value.Contains(work.StoredAs)
+            && !_unanswered.ContainsKey(work.Id);
     }
 
-    /// <summary>Returns a task as its run would be stored, under the task's ID. Returns null if it has no answer, or the reviewer may not see it.</summary>
-    public async Task<ListedRun?> FindAsync(string taskId, Reviewer reviewer)
+    /// <summary>Returns whether a run records a whole plan that is reviewed by its steps. It knows the plans that <see cref="ListAsync"/> has searched.</summary>
+    public bool IsReviewedBySteps(RunContent run) => run is { TaskId.Length: > 0, StepId: "" } && plans.IsListed(run.TaskId);
+
+    /// <summary>Returns the ID of a task's or step's run, or else the given ID and whether that names work without a run.</summary>
+    public async Task<(string Id, bool IsUnrecorded)> ResolveAsync(string id)
     {
-        var read = await tasks.ReadAsync(taskId, stepId: null, reviewer.Scope, isReview: true).ConfigureAwait(false);
+        var (taskId, stepId) = await plans.ResolveAsync(id).ConfigureAwait(false);
+        if (!RunKeys.IsTaskId(taskId))
+        {
+            return (id, false);
+        }
+
+        return store.FindTaskRun(taskId, stepId) is { } runId ? (runId, false) : (id, true);
+    }
+
+    /// <summary>Returns a task or step as its run would be stored, under the given ID. Returns null if it has no answer, or the reviewer may not see it.</summary>
+    public async Task<ListedRun?> FindAsync(string id, Reviewer reviewer)
+    {
+        var (taskId, stepId) = await plans.ResolveAsync(id).ConfigureAwait(false);
+        var read = await tasks.ReadAsync(taskId, stepId, reviewer.Scope, isReview: true).ConfigureAwait(false);
         if (read.Value is not { EndedAt: { } endedAt } task)
         {
             return null;
@@ -64,23 +85,29 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, Traje
 
         if (task.Run is not { Output.Length: > 0 } run)
         {
-            RememberUnanswered(taskId);
+            RememberUnanswered(id);
             return null;
         }
 
         var (shown, _) = await RunShortener
             .SendAsync(run, shortened => Task.FromResult(TrajectoryMapper.FromRecord(shortened, new Redactor(Audience.Private), endedAt)))
             .ConfigureAwait(false);
-        return shown.Value is { } text ? new(TrajectoryMapper.ToView(taskId, services.Self, Audience.Private, text)) : null;
+        return shown.Value is { } text ? new(TrajectoryMapper.ToView(id, services.Self, Audience.Private, text)) : null;
     }
 
-    private void RememberUnanswered(string taskId)
+    private static IEnumerable<Work> ListWork(TaskEntry task, IReadOnlyList<AnsweredStep>? steps) =>
+        steps?.Select(step => new Work(PlanSteps.GetId(task.Id, step), $"{task.Id.Value}/{step.Id}", step.TaskType))
+        ?? (task.Status == WorkStatus.Completed ? [new(task.Id.Value, task.Id.Value, task.TaskType)] : []);
+
+    private void RememberUnanswered(string id)
     {
         if (_unanswered.Count >= MaxUnanswered)
         {
             _unanswered.Clear();
         }
 
-        _unanswered[taskId] = true;
+        _unanswered[id] = true;
     }
+
+    private sealed record Work(string Id, string StoredAs, string? TaskType);
 }

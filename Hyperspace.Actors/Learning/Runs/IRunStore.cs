@@ -78,7 +78,7 @@ internal interface IRunStore
     /// <summary>Returns the ID of a task's or a step's run, or null. An erased or expired run keeps its ID, so that it is not recorded again.</summary>
     string? FindTaskRun(string taskId, string? stepId);
 
-    /// <summary>Returns the IDs of the latest tasks that have a run.</summary>
+    /// <summary>Returns the tasks and steps that have a run, newest first, each as <c>TASK_ID</c> or <c>TASK_ID/STEP_ID</c>.</summary>
     List<string> ListRecordedTasks(int limit);
 
     /// <summary>Returns a run's ID and text, or null if the run is gone.</summary>

@@ -97,9 +97,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         database.Read(file => file.Scalar("SELECT run_id FROM task_runs WHERE work = $0", GetWork(taskId, stepId))) as string;
 
     public List<string> ListRecordedTasks(int limit) =>
-        database.Read(file =>
-            file.Query("SELECT work FROM task_runs WHERE work NOT LIKE '%/%' ORDER BY time_ms DESC LIMIT $0", row => row.GetString(0), limit)
-        );
+        database.Read(file => file.Query("SELECT work FROM task_runs ORDER BY time_ms DESC LIMIT $0", row => row.GetString(0), limit));
 
     public RunContent? FindContent(long number)
     {

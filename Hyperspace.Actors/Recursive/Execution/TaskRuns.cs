@@ -25,6 +25,8 @@ internal static class TaskRuns
             return none;
         }
 
+        none = none with { Steps = stepId is null ? ListReviewedSteps(task) : null };
+
         // The only step of a task has the task's answer, which must count once.
         var isWholeTask = task.Steps is [var only] && FindTaskType(task, only) == FindTaskType(task);
         var step = stepId is null || isWholeTask ? null : task.GetStep(stepId);
@@ -51,8 +53,9 @@ internal static class TaskRuns
     /// <summary>Returns the run that a task shares without a rating, or null. An answer is not proof of success, so it needs the caller's reward.</summary>
     public static TrajectoryCommands.Record? FindShared(TaskState task) => IsShared(task) ? FromTask(task, task.Begun.Request.TaskType!, mayShare: true) : null;
 
-    /// <summary>Returns whether the Review page offers a task in place of its worker's run.</summary>
-    public static bool IsReviewable(TaskState task) => task is { Steps.Count: 1, Begun.Request.TaskType: not null } && TeachesItsScope(task.Begun.Request);
+    /// <summary>Returns whether the Review page offers a task, or its steps, in place of its workers' runs.</summary>
+    public static bool IsReviewable(TaskState task) =>
+        task is { Steps.Count: > 1 } or { Begun.Request.TaskType: not null } && TeachesItsScope(task.Begun.Request);
 
     /// <summary>Returns the task type of a step's playbook, or null.</summary>
     public static string? FindTaskType(TaskState task, StepState step) => LessonRules.FindTaskType(task.Begun.Request, task.Plan, step.Step, step.Worker);
@@ -73,6 +76,19 @@ internal static class TaskRuns
         return workers is null || step.RelaysStranger ? [.. (workers ?? []).Select(GetPeer), ""] : workers.Select(GetPeer);
 
         static string GetPeer(string toolId) => toolId.Split('/')[0];
+    }
+
+    // A correction teaches a step's worker. A plan of tools has none, so its one answer is reviewed instead.
+    private static List<AnsweredStep>? ListReviewedSteps(TaskState task)
+    {
+        var typed = task.Steps.Select((step, position) => (step, position, TaskType: FindTaskType(task, step))).Where(one => one.TaskType is not null).ToList();
+        if (task.Steps.Count == 1 || (typed.Count == 0 && FindAnsweringStep(task) is not null))
+        {
+            return null;
+        }
+
+        var answered = typed.Where(one => one.step.Status == WorkStatus.Completed && ToText(one.step.Output) is { Length: > 0 });
+        return [.. answered.Select(one => new AnsweredStep(one.step.Step.Id, one.position, one.TaskType!))];
     }
 
     private static string? FindTaskType(TaskState task) =>

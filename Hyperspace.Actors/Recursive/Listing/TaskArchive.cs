@@ -106,8 +106,9 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
         {
             Owner = new Audience((string)row["owner"]),
             Tenant = row["tenant"] as string,
+            StepCount = (int)(long)row["steps"],
         };
-        return new(task, (long)row["position"], (long)row["tree"], (int)(long)row["steps"]);
+        return new(task, (long)row["position"], (long)row["tree"], task.StepCount);
 
         DateTimeOffset GetTime(string column) => new((long)row[column], TimeSpan.Zero);
     }

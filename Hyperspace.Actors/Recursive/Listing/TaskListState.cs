@@ -95,6 +95,7 @@ internal sealed record TaskListState
         {
             Owner = listed.Owner ?? Audience.Private,
             Tenant = listed.Tenant,
+            StepCount = listed.Steps,
         };
         return this with
         {

@@ -87,7 +87,7 @@ internal sealed class RunMethods(
         new(
             item.IsReviewer ? Reviewer : "user",
             item.Reward,
-            item.Correction.Length > 0 ? item.Correction : null,
+            (RequestScope.Caller.IsCodingAgent ? item.Correction : item.AsTyped) is { Length: > 0 } text ? text : null,
             item.TimeMs == 0
                 ? recordedAt
                 : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
@@ -179,7 +179,7 @@ internal sealed class RunMethods(
 
     private async Task<Dto.RunCasePage> ExportAsync(Dto.RunsExport request)
     {
-        var page = ApiResults.Require(await exporter.ReadAsync(actors.Scope, request.TaskType, request.Cursor));
+        var page = ApiResults.Require(await exporter.ReadAsync(actors.Scope, request.TaskType, request.Cursor, request.Reviewed));
         return new(ApiResults.MapAll(page.Runs, ToCase), page.Next);
     }
 
@@ -187,7 +187,11 @@ internal sealed class RunMethods(
     {
         var rater = run.IsReviewed ? Reviewer : "user";
         var by = run.Reward is null ? null : rater;
-        return new(run.Input, run.Answer, run.Expected, run.Reward, by, run.Correction, run.TaskType, run.TaskId, run.RunId, run.RecordedAt, run.WorkerRunId);
+        return new(run.Input, run.Answer, run.Expected, run.Reward, by, run.Correction, run.TaskType, run.TaskId, run.RunId, run.RecordedAt, run.WorkerRunId)
+        {
+            StepId = run.StepId,
+            Reviews = run.Reviews is [] ? null : [.. run.Reviews.Select(item => ToApi(item, run.RecordedAt))],
+        };
     }
 
     private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)

@@ -119,7 +119,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
     private async Task LearnAsync(ReviewForm? form, List<BatchRow> rows, ServedModel? served)
     {
-        if (form is null)
+        if (journal.Attempts.Count == 0)
         {
             return;
         }
@@ -127,9 +127,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         // A URL need not list its models again for each request.
         var model = options.Model is { Url: not null } ? options.Model with { Name = served!.Name } : options.Model;
         var teacher = new TableTeacher(api, journal, options, _report, cli.Token);
-        await teacher.LearnAsync(model is null ? null : new LearningReadCorrections(options.TaskType, _session.Id, model, options.Prompt), () =>
-            teacher.RateAsync(form, rows)
-        );
+        await teacher.LearnAsync(model is null ? null : new LearningReadCorrections(options.TaskType, _session.Id, model, options.Prompt), form, rows);
     }
 
     /// <summary>Returns the unreviewed rows that have an answer. After an interrupted <c>--redo</c>, it returns only those that remain.</summary>
@@ -195,7 +193,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
             yield return "To teach, correct answers in that file, write ok or a remark in its review column, and repeat the command.";
         }
 
-        if (reviewed > 1 && _report.Corrected > 0)
+        if (reviewed > 1 && _report.Corrected + _report.Imported > 0)
         {
             var type = options.TaskType;
             var prompt = options.PromptPath is { } path ? Quote(Path.GetRelativePath(Terminal.Folder, path)) : "FILE";

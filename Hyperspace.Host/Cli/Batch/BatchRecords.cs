@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Cli.Batch;
@@ -48,6 +49,12 @@ internal sealed record Review(string? Answer, string Remark)
 {
     /// <summary>The <see cref="Answer"/> of a row whose answer a person has emptied.</summary>
     public const string Cleared = "\"\"";
+
+    /// <summary>The remark that accepts an answer.</summary>
+    public const string Accepted = "ok";
+
+    /// <summary>The reward that neither accepts nor fails an answer.</summary>
+    public const double Neutral = 0.5;
 
     public static readonly Review None = new(null, "");
 }
@@ -101,6 +108,19 @@ internal sealed record Attempt(int Number, string Row, string Setup, string Task
 
     /// <summary>The reason that <see cref="Review"/> cannot teach, with its remedy, or null.</summary>
     public string? Obstacle { get; init; }
+
+    /// <summary>The time of the latest rating on the Review page that the table has read, or null.</summary>
+    public DateTimeOffset? ImportedAt { get; init; }
+
+    /// <summary>Whether <see cref="Review"/> comes from the Review page.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsImported { get; init; }
+
+    /// <summary>The review that an imported one replaces, until the results file is written.</summary>
+    public Review? Replaced { get; init; }
+
+    /// <summary>Returns whether a row's review in the results file is from before the imported one, and so no decision of the file's reader.</summary>
+    public bool Outdates(Review shown) => IsImported && shown != (Review ?? Review.None) && (shown == Review.None || shown == Replaced);
 
     /// <summary>Returns the answer as its reviewer left it.</summary>
     public JsonNode? GetShownAnswer() => (Review?.Answer ?? Answer) is { } json ? StrictJson.ParseNode(json) : null;

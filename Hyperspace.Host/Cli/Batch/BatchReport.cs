@@ -62,6 +62,12 @@ internal sealed class BatchReport(string results, string taskType)
 
     public int Accepted { get; private set; }
 
+    /// <summary>The number of rows whose review is new from the Review page.</summary>
+    public int Imported { get; set; }
+
+    /// <summary>The lines whose new review differs from a new one on the Review page.</summary>
+    public List<int> Conflicts { get; } = [];
+
     /// <summary>The number of answers that differ only as a spreadsheet rewrites numbers and dates.</summary>
     public int Rewritten { get; set; }
 
@@ -113,6 +119,11 @@ internal sealed class BatchReport(string results, string taskType)
     public IEnumerable<string?> DescribeLearning() =>
         [
             Corrected + Remarked + Accepted > 0 ? $"New reviews: {Corrected} corrected, {Accepted} accepted, {Remarked} with only a remark." : null,
+            Imported > 0 ? $"New reviews from the browser: {Imported}." : null,
+            Conflicts.Count > 0
+                ? $"Rows that were reviewed differently in the browser: {Conflicts.Count}, {DescribeLines(Conflicts)}. The file keeps your review, and both "
+                    + "count. To compare them, run 'hyperspace runs show TASK_ID'."
+                : null,
             Lessons.Count > 0 ? $"New lessons for '{taskType}': {Lessons.Count}." : null,
             .. Lessons.Select(lesson => $"- {Print.EscapeLine(lesson)}"),
             Lessons.Count == 0 && Corrected + Remarked > 0 && Unread + Held == 0 ? "The corrections gave no new lesson." : null,

@@ -67,6 +67,7 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
         var changes = form is null ? null : FindChanges(form, listed);
         if (changes is { IsEmpty: true })
         {
+            ForgetReplaced();
             return;
         }
 
@@ -75,7 +76,8 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
         var bytes = isEdited
             ? form!.File.Update(columns, changes!.Cells, changes.Removed, changes.Added.Select(Format), input)
             : input.Render(columns, listed.Select(Format));
-        Replace(bytes, hash, keepsCopy: isEdited && (changes!.Removed.Count > 0 || changes.ChangesInput));
+        Replace(bytes, hash, keepsCopy: isEdited && (changes!.Removed.Count > 0 || changes.ReplacesTypedCells));
+        ForgetReplaced();
         foreach (var row in listed)
         {
             if (row.Attempts[0] is var first && row.HashCells() is var source && source != first.Source)
@@ -98,7 +100,14 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
         }
     }
 
+    private static JsonObject Select(JsonObject cells, Func<KeyValuePair<string, JsonNode?>, bool> isIncluded) =>
+        new(cells.Where(isIncluded).Select(cell => KeyValuePair.Create(cell.Key, cell.Value?.DeepClone())));
+
     private string? GetHash() => File.Exists(path) ? ToHash(UserFile.ReadBytes(path, TableLimits.MaxResultsBytes)) : null;
+
+    // From now on, the replaced review in the file is a person's new decision.
+    private void ForgetReplaced() =>
+        journal.Attempts.Where(attempt => attempt.Replaced is not null).ToList().ForEach(attempt => journal.Save(attempt with { Replaced = null }));
 
     private JsonObject Format(BatchRow row)
     {
@@ -137,11 +146,14 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
             }
 
             present.Add(row.Key);
-            var cells = FindOutdatedCells(form, saved, row);
+            var review = form.Read(saved, attempt).Review;
+            var isOutdated = row.Shown!.Number == attempt.Number ? attempt.Outdates(review) : row.Shown.IsImported && review == Review.None;
+            var cells = isOutdated ? FindImportedCells(form, saved, row) : FindOutdatedCells(saved, row, review);
+            changes.ReplacesTypedCells |= isOutdated && review != Review.None;
             if (row.HashCells() != row.Attempts[0].Source)
             {
                 Put(cells, row.Cells);
-                changes.ChangesInput = true;
+                changes.ReplacesTypedCells = true;
             }
 
             if (cells.Count > 0)
@@ -154,14 +166,22 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
         return changes;
     }
 
-    private JsonObject FindOutdatedCells(ReviewForm form, FormRow saved, BatchRow row)
+    private JsonObject FindImportedCells(ReviewForm form, FormRow saved, BatchRow row)
+    {
+        var wanted = FormatStatus(row);
+        _columns.ListAnswer(saved.Attempt!).ToList().ForEach(part => wanted[part.Column] = null);
+        Put(wanted, _columns.FormatAnswer(row.Shown!));
+        wanted[_columns.Review] = row.Shown!.Review?.Remark ?? "";
+        return Select(wanted, cell => !SpreadsheetText.IsSame(form.File.Fit(JsonText.ToCell(cell.Value)), saved.GetText(cell.Key)));
+    }
+
+    private JsonObject FindOutdatedCells(FormRow saved, BatchRow row, Review review)
     {
         var attempt = saved.Attempt!;
         var shown = row.Shown!;
-        var edit = form.Read(saved, attempt);
         var wanted = FormatStatus(row);
         var isBlank = _columns.ListAnswer(attempt).All(part => saved.GetText(part.Column).Length == 0);
-        var isTouched = edit.Review.Answer is not null || (edit.Review.Remark.Length > 0 && !isBlank);
+        var isTouched = review.Answer is not null || (review.Remark.Length > 0 && !isBlank);
         if (isTouched)
         {
             // The ID says which answer the person saw.
@@ -173,8 +193,7 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
             Put(wanted, _columns.FormatAnswer(shown));
         }
 
-        var outdated = wanted.Where(cell => !SpreadsheetText.MayBeRewrite(JsonText.ToCell(cell.Value), saved.GetText(cell.Key)));
-        return new(outdated.Select(cell => KeyValuePair.Create(cell.Key, cell.Value?.DeepClone())));
+        return Select(wanted, cell => !SpreadsheetText.MayBeRewrite(JsonText.ToCell(cell.Value), saved.GetText(cell.Key)));
     }
 
     private void Replace(byte[] bytes, string? hash, bool keepsCopy)
@@ -207,7 +226,7 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
                 var copies = Enumerable.Range(1, int.MaxValue).Select(n => Path.ChangeExtension(path, $".backup-{n}{Path.GetExtension(path)}"));
                 var copy = copies.First(name => !File.Exists(name));
                 File.Copy(path, copy);
-                Print.Notices($"Rows of the input have changed or gone. Your version of the results is kept as {Path.GetFileName(copy)}.");
+                Print.Notices($"Rows have changed in the input or in the browser. Your version of the results is kept as {Path.GetFileName(copy)}.");
             }
 
             // A reviewer who shares the folder needs the usual permissions, or those that the file has.
@@ -229,8 +248,8 @@ internal sealed class ResultsFile(string path, TableFile input, BatchJournal jou
 
         public List<BatchRow> Added { get; } = [];
 
-        /// <summary>Whether cells of the input's columns are replaced.</summary>
-        public bool ChangesInput { get; set; }
+        /// <summary>Whether cells of the input's columns, or of a review, are replaced.</summary>
+        public bool ReplacesTypedCells { get; set; }
 
         public bool IsEmpty => Cells.Count + Removed.Count + Added.Count == 0;
     }

@@ -64,7 +64,10 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
             var text = row.GetText(column);
             var before = ResultColumns.GetValue(original, member);
             var earlier = ResultColumns.GetValue(reviewed, member);
-            if (Shows(before, text))
+
+            // On the Review page, a change from 007 to 7 is a correction.
+            var isImported = attempt.IsImported && !JsonNode.DeepEquals(before, earlier) && SpreadsheetText.IsSame(file.Fit(JsonText.ToCell(earlier)), text);
+            if (!isImported && Shows(before, text))
             {
                 isRewritten |= !SpreadsheetText.IsSame(file.Fit(JsonText.ToCell(before)), text) && !IsJsonOf(before, text);
                 continue;
@@ -93,8 +96,8 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
             .Where(cell => file.Columns.Contains(cell.Key) && !IsJsonOf(cell.Value, row.GetText(cell.Key)))
             .All(cell => !SpreadsheetText.IsCertainlyChanged(file.Fit(JsonText.ToCell(cell.Value)), row.GetText(cell.Key)));
 
-    // A value keeps its kind if the new text allows it. A comma before three digits could also separate thousands.
-    private static JsonNode? ToValue(string text, JsonNode? before, bool isMember) =>
+    /// <summary>Returns typed text as a value of the earlier value's kind, if it allows that. A comma before three digits could also separate thousands.</summary>
+    public static JsonNode? ToValue(string text, JsonNode? before, bool isMember) =>
         before?.GetValueKind() switch
         {
             JsonValueKind.String => text,
@@ -107,7 +110,8 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
 
     private static bool IsJsonOf(JsonNode? value, string text) => value is JsonObject or JsonArray && JsonNode.DeepEquals(value, ParseJson(text));
 
-    private static JsonNode? ParseJson(string text)
+    /// <summary>Returns the value of JSON text, or null for any other text.</summary>
+    public static JsonNode? ParseJson(string text)
     {
         try
         {

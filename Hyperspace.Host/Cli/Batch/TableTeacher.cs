@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
@@ -12,7 +12,6 @@ namespace Hyperspace.Host.Cli.Batch;
 /// <summary>Rates the tasks whose rows a person has reviewed, and has a model turn the corrections into lessons.</summary>
 internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOptions options, BatchReport report, CancellationToken cancellationToken)
 {
-    private const double Neutral = 0.5;
     private const int MaxListedLessons = 1000;
     private const int MaxIdleRequests = 20;
     private const string Mismatch = "The correction does not match the schema:";
@@ -23,40 +22,11 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
 
-    /// <summary>Sends each review that has changed since the form was last read.</summary>
-    public async Task RateAsync(ReviewForm form, List<BatchRow> rows)
-    {
-        using var progress = ProgressIndicator.Start("Reading the reviews");
-        var inputs = rows.ToDictionary(row => row.Key);
-        var edits = form.Rows.Select(row => (row.Line, row.Attempt, Edit: ReadEdit(form, row, inputs))).Where(row => row.Edit is not null);
-        foreach (var copies in edits.GroupBy(row => row.Attempt!.Number))
-        {
-            var reviewed = copies.Where(row => row.Edit!.Review != Review.None).DistinctBy(row => row.Edit!.Review).ToList();
-            if (reviewed.Count > 1)
-            {
-                reviewed.ForEach(row => report.AddObstacle(row.Line, "Copies of one row have different reviews. Keep one of them."));
-                continue;
-            }
-
-            var (line, attempt, edit) = reviewed is [var only] ? only : copies.First();
-            var isResolved = attempt!.Obstacle?.StartsWith(Mismatch, StringComparison.Ordinal) == true && FindObstacle(attempt, edit!.Review) is null;
-            if (edit!.Review != (attempt.Review ?? Review.None) || isResolved)
-            {
-                attempt = journal.Save(await RateAsync(attempt, edit.Review));
-            }
-
-            if (attempt.Obstacle is { } obstacle)
-            {
-                report.AddObstacle(line, obstacle);
-            }
-        }
-    }
-
-    /// <summary>Waits until the corrections are read, and reports the new lessons. Without a model of the command, the peer finds its own.</summary>
-    public async Task LearnAsync(LearningReadCorrections? request, Func<Task> rateAsync)
+    /// <summary>Learns from the reviews, and reports the new lessons. Without a model of the command, the peer finds its own.</summary>
+    public async Task LearnAsync(LearningReadCorrections? request, ReviewForm? form, List<BatchRow> rows)
     {
         var known = (await ListLessonsAsync()).Select(lesson => lesson.Id).ToHashSet();
-        await rateAsync();
+        await ExchangeReviewsAsync(form, rows);
         var hasReviews = journal.Attempts.Any(attempt => attempt is { Review: not null, Obstacle: null });
         if (!hasReviews)
         {
@@ -76,7 +46,79 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         report.Notes.AddRange(report.Unread > 0 && report.Notes.Count == 0 ? [status!.Progress.Summary.Split('\n')[^1]] : []);
     }
 
-    private static bool IsAcceptance(string remark) => remark.TrimEnd('.', '!').Equals("ok", StringComparison.OrdinalIgnoreCase);
+    /// <summary>Sends the reviews that are new in the form, and takes over those that are new on the Review page.</summary>
+    private async Task ExchangeReviewsAsync(ReviewForm? form, List<BatchRow> rows)
+    {
+        using var progress = ProgressIndicator.Start("Reading the reviews");
+        var editedLines = form is null ? [] : await RateAsync(form, rows);
+        foreach (var (attempt, review, ratedAt) in await new BrowserReviews(api, journal).ListNewAsync(options.TaskType, cancellationToken))
+        {
+            var seen = attempt with { ImportedAt = ratedAt };
+            var isSame = review == (attempt.Review ?? Review.None);
+            if (!isSame && editedLines.TryGetValue(attempt.Number, out var line))
+            {
+                report.Conflicts.Add(line);
+            }
+            else if (!isSame)
+            {
+                seen = await ImportAsync(seen, review);
+            }
+
+            journal.Save(seen);
+        }
+    }
+
+    /// <summary>Sends each review that has changed since the form was last read. Returns the lines of those reviews, by their attempts' numbers.</summary>
+    private async Task<Dictionary<int, int>> RateAsync(ReviewForm form, List<BatchRow> rows)
+    {
+        Dictionary<int, int> editedLines = [];
+        var inputs = rows.ToDictionary(row => row.Key);
+        var edits = form.Rows.Select(row => (row.Line, row.Attempt, Edit: ReadEdit(form, row, inputs))).Where(row => row.Edit is not null);
+        foreach (var copies in edits.GroupBy(row => row.Attempt!.Number))
+        {
+            var reviewed = copies.Where(row => row.Edit!.Review != Review.None).DistinctBy(row => row.Edit!.Review).ToList();
+            if (reviewed.Count > 1)
+            {
+                reviewed.ForEach(row => report.AddObstacle(row.Line, "Copies of one row have different reviews. Keep one of them."));
+                continue;
+            }
+
+            var (line, attempt, edit) = reviewed is [var only] ? only : copies.First();
+            var isResolved = attempt!.Obstacle?.StartsWith(Mismatch, StringComparison.Ordinal) == true && FindObstacle(attempt, edit!.Review) is null;
+            if (edit!.Review != (attempt.Review ?? Review.None) || isResolved)
+            {
+                attempt = journal.Save(await RateAsync(attempt with { IsImported = false, Replaced = null }, edit.Review));
+                editedLines[attempt.Number] = line;
+            }
+
+            if (attempt.Obstacle is { } obstacle)
+            {
+                report.AddObstacle(line, obstacle);
+            }
+        }
+
+        return editedLines;
+    }
+
+    private async Task<Attempt> ImportAsync(Attempt attempt, Review review)
+    {
+        // The table's own earlier rating would otherwise count as a second reviewer who disagrees.
+        if (attempt is { IsImported: false, Review: not null })
+        {
+            await RateAsync(attempt, Review.None);
+        }
+
+        report.Imported++;
+        if (FindObstacle(attempt, review) is { } mismatch)
+        {
+            report.Notes.Add($"{attempt.TaskId} was reviewed in the browser. {mismatch}");
+        }
+
+        var replaced = attempt.Replaced ?? attempt.Review ?? Review.None;
+        return attempt with { Review = review == Review.None ? null : review, Obstacle = null, IsImported = true, Replaced = replaced };
+    }
+
+    private static bool IsAcceptance(string remark) => remark.TrimEnd('.', '!').Equals(Review.Accepted, StringComparison.OrdinalIgnoreCase);
 
     private static (double Reward, object? Correction) ToRating(Review review)
     {
@@ -84,14 +126,14 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         var answer = review.Answer is null or Review.Cleared ? null : StrictJson.ParseNode(review.Answer);
         return (answer, remark) switch
         {
-            (null, "") => (review.Remark.Length > 0 ? 1 : Neutral, null),
-            (null, _) => (Neutral, remark),
+            (null, "") => (review.Remark.Length > 0 ? 1 : Review.Neutral, null),
+            (null, _) => (Review.Neutral, remark),
             (_, "") => (0, Values.ToElement(answer)),
-            _ => (0, $"{JsonText.ToCell(answer)}{ExportedRun.RemarkSeparator}{remark}"),
+            _ => (0, new CorrectionParts(JsonText.ToCell(answer), remark).ToString()),
         };
     }
 
-    /// <summary>Returns a row's edit, or null if the row cannot be read as a review.</summary>
+    /// <summary>Returns a row's edit, or null if the row is outdated or cannot be read as a review.</summary>
     private Edit? ReadEdit(ReviewForm form, FormRow row, Dictionary<string, BatchRow> inputs)
     {
         if (row.Attempt is not { } attempt)
@@ -101,6 +143,11 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         }
 
         var edit = form.Read(row, attempt);
+        if (attempt.Outdates(edit.Review))
+        {
+            return null;
+        }
+
         var isNew = edit.Review != (attempt.Review ?? Review.None);
         if (isNew && inputs.TryGetValue(attempt.Row, out var input) && !form.ShowsInput(row, attempt, input))
         {
