@@ -42,7 +42,7 @@ public sealed record RunsList(
     string? TaskType = null,
     [MaxLength(256)] string? Id = null,
     [MaxLength(64)] string? Lesson = null,
-    [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
+    [AllowedValues("accepted", "failed", "disputed", "unrated", null)] string? Verdict = null,
     [Range(1, 200)] int Limit = 50,
     [Range(0, 1_000_000)] int Offset = 0,
     object? Input = null,

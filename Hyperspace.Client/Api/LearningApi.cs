@@ -238,7 +238,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="SharedWith">The run's audience: "private", "public" or a circle's name.</param>
 /// <param name="Trusted">Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model.</param>
 /// <param name="Outline">Whether the record is only the outline of a run, without any text.</param>
-/// <param name="Verdict">"accepted" above a reward of 0.5, "failed" below it, or "unrated".</param>
+/// <param name="Verdict">"accepted" above a reward of 0.5, "failed" below it, or "unrated". In runs.list, "disputed" if its reviewers disagree.</param>
 /// <param name="RunId">The run's ID, which is the same on all peers. Omitted in a preview.</param>
 /// <param name="Exposure">The lessons that the run received, for its peer's owner and dashboard. In the holdout, a person must rate it first.</param>
 /// <param name="Feedback">The latest feedback of each rater, newest first. Only the same callers receive it.</param>

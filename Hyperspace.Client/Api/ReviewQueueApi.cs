@@ -17,18 +17,24 @@ public sealed record ReviewNext(
 
 /// <summary>A reviewer's work.</summary>
 /// <param name="Reviewer">The name of the caller's link, or null.</param>
-/// <param name="Run">The run to rate, without its lessons and its feedback. Null if none is waiting.</param>
+/// <param name="Run">The run to rate, without its lessons and its feedback. Its reward and verdict are the caller's own. Null if none is waiting.</param>
 /// <param name="Earlier">The calls of the conversation's earlier runs, if this peer can identify them.</param>
 /// <param name="Corrections">The latest 20 runs that the caller corrected or failed, newest first.</param>
 /// <param name="Waiting">The number of runs that await a rating and were not skipped, up to 1,000.</param>
 /// <param name="Notice">The remedy if runs are waiting outside the link's audience, or null.</param>
+/// <param name="Rating">The caller's saved rating of the run, or null. A rating of a member's run is stored at that member, and is not returned.</param>
+/// <param name="InputText">The run's input as it is stored. Unlike parsed JSON, it keeps the digits of numbers and the order of fields.</param>
+/// <param name="OutputText">The run's answer as it is stored.</param>
 public sealed record ReviewQueue(
     string? Reviewer,
     Run? Run,
     IReadOnlyList<TurnCalls> Earlier,
     IReadOnlyList<ReviewedCorrection> Corrections,
     int Waiting,
-    string? Notice = null
+    string? Notice = null,
+    RunFeedback? Rating = null,
+    string? InputText = null,
+    string? OutputText = null
 );
 
 /// <summary>The calls that followed a user's message.</summary>

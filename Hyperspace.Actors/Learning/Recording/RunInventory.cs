@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 
 /// <summary>The conditions of a list of runs. Null matches every run.</summary>
 /// <param name="TaskType">The task type.</param>
-/// <param name="Verdict">"accepted", "failed" or "unrated".</param>
+/// <param name="Verdict">"accepted", "failed", "disputed" or "unrated".</param>
 /// <param name="Lesson">The ID of a lesson that the runs received.</param>
 /// <param name="IncludesPublic">Whether strangers' runs and outlines follow the other runs.</param>
 public sealed record RunFilter(string? TaskType, string? Verdict, string? Lesson, bool IncludesPublic)
@@ -40,7 +40,11 @@ public sealed record ListedRun(
     LessonExposure? Exposure = null,
     IReadOnlyList<Feedback>? Feedback = null,
     IReadOnlyList<string>? Turns = null
-);
+)
+{
+    /// <summary>Whether one reviewer accepted the run and another failed it.</summary>
+    public bool IsDisputed { get; init; }
+}
 
 /// <summary>Finds any run, whether this peer recorded it or received its copy. This type is thread-safe.</summary>
 public sealed class RunInventory
@@ -65,10 +69,11 @@ public sealed class RunInventory
         _directory = directory;
     }
 
-    /// <summary>Returns the verdict of a reward: "accepted", "failed" or "unrated".</summary>
-    public static string DescribeVerdict(double? reward) =>
+    /// <summary>Returns the verdict of a run: "disputed" if its reviewers disagree, and otherwise "accepted", "failed" or "unrated" by its reward.</summary>
+    public static string DescribeVerdict(double? reward, bool isDisputed = false) =>
         Verdict.Accepts(reward) switch
         {
+            _ when isDisputed => "disputed",
             true => "accepted",
             false => "failed",
             null => "unrated",
@@ -79,7 +84,7 @@ public sealed class RunInventory
     {
         await _copies.WaitAsync().ConfigureAwait(false);
         var own = _store.Find(RunKeys.GetLocator(ToRunId(id))) ?? (TrajectoryRules.IsTrajectoryId(id) ? _store.Find(id) : null);
-        return own is null ? Show(FindExample(id), reader) : Show(own, reader);
+        return own is null ? ShowCopy(id, reader) : Show(own, reader);
     }
 
     /// <summary>Returns a page of the matching runs, newest first.</summary>
@@ -87,7 +92,8 @@ public sealed class RunInventory
     {
         await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var own = ListOwn(filter.TaskType)
-            .Where(run => (reader.IsReviewer || !run.IsConversation) && Matches(run.Playbook.TaskType, run.Playbook.Audience, run.Reward))
+            .Where(run => (reader.IsReviewer || !run.IsConversation) && IsVisible(run.Playbook.TaskType, run.Playbook.Audience))
+            .Where(run => filter.Verdict is null || filter.Verdict == DescribeVerdict(run.Reward, run.IsDisputed))
             .Where(HasLesson)
             .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
             .Where(run => filter.Lesson is null || reader.SeesLessons(run))
@@ -98,8 +104,7 @@ public sealed class RunInventory
         var rows = trusted.Concat(filter.IncludesPublic ? ListCopies(IsFromStranger) : []);
         return [.. rows.Skip(offset).Take(limit).Select(row => row.Read()).OfType<ListedRun>()];
 
-        bool Matches(string taskType, Audience audience, double? reward) =>
-            reader.Scope.Includes(audience) && reader.Scope.Allows(taskType) && (filter.Verdict is null || filter.Verdict == DescribeVerdict(reward));
+        bool IsVisible(string taskType, Audience audience) => reader.Scope.Includes(audience) && reader.Scope.Allows(taskType);
 
         bool HasLesson(LoggedRun run, int index) =>
             filter.Lesson is null
@@ -108,8 +113,8 @@ public sealed class RunInventory
 
         IEnumerable<Row> ListCopies(Func<CopyHeader, bool> isIncluded) =>
             from copy in filter.Lesson is null ? _copies.List(filter.TaskType) : []
-            where isIncluded(copy) && Matches(copy.TaskType, copy.Audience, copy.Reward)
-            select new Row(copy.TimeMs, () => Show(FindExample(copy.Id), reader));
+            where isIncluded(copy) && IsVisible(copy.TaskType, copy.Audience) && HasVerdict(copy, filter.Verdict)
+            select new Row(copy.TimeMs, () => ShowCopy(copy.Id, reader));
 
         // A member's outline would list its run twice.
         bool IsFromStranger(CopyHeader copy) =>
@@ -173,6 +178,17 @@ public sealed class RunInventory
             ? new(TrajectoryMapper.ToView(run) with { Exclusion = Verdict.Accepts(run.Reward) is true ? ExampleRules.Explain(here: run.Exclusion) : null })
             : null;
 
+    private bool HasVerdict(CopyHeader copy, string? verdict) =>
+        verdict is null || verdict == DescribeVerdict(copy.Reward, !copy.Audience.IsPublic && _copies.IsDisputed(copy.Id, copy.Author));
+
+    private ListedRun? ShowCopy(string id, RunReader reader) =>
+        Show(FindExample(id), reader) is { } shown
+            ? shown with
+            {
+                IsDisputed = !shown.Run.Audience.IsPublic && _copies.IsDisputed(id, shown.Run.PeerId),
+            }
+            : null;
+
     private ListedRun? Show(LoggedRun run, RunReader reader)
     {
         if (!reader.Scope.Allows(run.Playbook.TaskType) || _store.FindContent(run.Number) is not { } content)
@@ -182,12 +198,17 @@ public sealed class RunInventory
 
         if (!reader.IsReviewer || !reader.Scope.Includes(run.Playbook.Audience))
         {
-            return Show(ToExample(run, content), reader) is { } shown ? new(shown.Run with { Exclusion = FindExclusion(run, content) }) : null;
+            return Show(ToExample(run, content), reader) is { } shown
+                ? new(shown.Run with { Exclusion = FindExclusion(run, content) }) { IsDisputed = run.IsDisputed }
+                : null;
         }
 
         var view = TrajectoryMapper.ToView(content.Id, _self, FindCopy(run, content)?.Audience ?? Audience.Private, content.Run);
         var exposure = reader.SeesLessons(run) ? new LessonExposure([.. content.Lessons], run.IsHeldOut, run.Share) : null;
-        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward, Exclusion = FindExclusion(run, content) }, exposure, run.Feedback, content.Turns);
+        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward, Exclusion = FindExclusion(run, content) }, exposure, run.Feedback, content.Turns)
+        {
+            IsDisputed = run.IsDisputed,
+        };
     }
 
     private string? FindExclusion(LoggedRun run, RunContent content)

@@ -21,6 +21,9 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     /// <summary>Returns whether a reward accepts its run, or null if it decides nothing. Lists, examples, lessons and counts all use this rule.</summary>
     public static bool? Accepts(double? reward) => reward is { } value && Math.Abs(value - NeutralReward) > 1e-9 ? value > NeutralReward : null;
 
+    /// <summary>Returns whether feedback only withdraws its rater's earlier rating: a neutral reward without a correction.</summary>
+    public static bool IsWithdrawal(Feedback feedback) => Accepts(feedback.Reward) is null && feedback.Correction.Length == 0;
+
     /// <summary>Returns the mean reward of the raters who decide, or null without feedback. Reviewers overrule end users.</summary>
     public static double? GetReward(IReadOnlyList<Feedback> feedback)
     {
@@ -136,8 +139,11 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>Whether reviewers rated the run. They overrule end users.</summary>
     public bool IsReviewed => Feedback.Any(item => item.IsReviewer);
 
-    /// <summary>Whether no reviewer has rated the run since it was recorded.</summary>
-    public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 });
+    /// <summary>Whether one reviewer accepted the run and another failed it. The mean reward still decides what the run teaches.</summary>
+    public bool IsDisputed => HasReview(isAccepted: true) && HasReview(isAccepted: false);
+
+    /// <summary>Whether no reviewer has rated the run since it was recorded. A withdrawn rating does not count.</summary>
+    public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 } && !Runs.Verdict.IsWithdrawal(item));
 
     /// <summary>The corrections of the raters who decide.</summary>
     public IEnumerable<string> Corrections =>
@@ -145,4 +151,7 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>Whether the run failed or was corrected, whatever its reward. Only such a run can found a lesson.</summary>
     public bool IsFaulted => Verdict is { IsAccepted: false } || Corrections.Any();
+
+    private bool HasReview(bool isAccepted) =>
+        Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 } && Runs.Verdict.Accepts(item.Reward) == isAccepted);
 }

@@ -79,6 +79,9 @@ internal sealed class RunCopies : IDisposable
         return FindVerdict(copy) is { } verdict ? new(run) { Reward = verdict.Reward, IsReviewed = verdict.IsReviewed } : run;
     }
 
+    /// <summary>Returns whether the latest verdict of a run's author reports that its reviewers disagree.</summary>
+    public bool IsDisputed(string id, string author) => FindVerdict(id, author) is { IsDisputed: true };
+
     /// <summary>Applies a local reviewer's reward to a member's copy until that member, who may be offline, sends the verdict of all reviewers.</summary>
     public Task RateAsync(SignedEnvelope copy, Feedback feedback) =>
         WriteAsync(batch =>
@@ -233,8 +236,9 @@ internal sealed class RunCopies : IDisposable
             .ConfigureAwait(false);
     }
 
-    private RunVerdict? FindVerdict(SignedEnvelope copy) =>
-        SignedVerdict.Read(Load(LatestVerdict, Convert.FromHexString(copy.Id), AuthorIdCache.GetString(copy.Author)))?.Content;
+    private RunVerdict? FindVerdict(SignedEnvelope copy) => FindVerdict(copy.Id, AuthorIdCache.GetString(copy.Author));
+
+    private RunVerdict? FindVerdict(string id, string author) => SignedVerdict.Read(Load(LatestVerdict, Convert.FromHexString(id), author))?.Content;
 
     private SignedEnvelope? Load(string source, params object[] values)
     {

@@ -93,6 +93,7 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
             Run = ByteString.CopyFrom(Convert.FromHexString(id)),
             Reward = run.Reward ?? Verdict.NeutralReward,
             IsReviewed = run.IsReviewed,
+            IsDisputed = run.IsDisputed && !copy.Audience.IsPublic,
             RatedMs = run.Feedback.Where(feedback => feedback.IsReviewer == run.IsReviewed).Select(feedback => feedback.TimeMs).DefaultIfEmpty().Max(),
         };
 

@@ -13,6 +13,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxTaskLength = 200;
+    private const double UnratedReward = 0.5;
 
     private readonly ReviewedLessonMethods _lessons = new(actors, inventory);
 
@@ -38,14 +39,15 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
             next = await desk.FindAsync(requestedId, reviewer);
         }
 
-        var run = ToApi(next);
+        var rating = next is not null && SavedRating.Find(next, reviewer) is { } saved ? RunMethods.ToApi(saved, next.Run.RecordedAt) : null;
+        var run = ToApi(next, rating);
         List<Dto.TurnCalls> earlier = [];
         foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
         {
-            earlier.Add(new(turn, ToApi(await desk.FindAsync(earlierId, reviewer))?.Steps ?? []));
+            earlier.Add(new(turn, ToApi(await desk.FindAsync(earlierId, reviewer), rating: null)?.Steps ?? []));
         }
 
-        var queue = new Dto.ReviewQueue(link, run, earlier, corrections, waiting);
+        var queue = new Dto.ReviewQueue(link, run, earlier, corrections, waiting, Rating: rating, InputText: next?.Run.Input, OutputText: next?.Run.Output);
         if (run is null && link is not null)
         {
             return queue with { Notice = await ExplainOtherAudienceAsync(reviewer) };
@@ -72,5 +74,15 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         return null;
     }
 
-    private Dto.Run? ToApi(ListedRun? found) => found is null ? null : ApiResults.From(found.Run, directory) with { Turns = RunMethods.ToTurns(found) };
+    // The mean reward would reveal the other raters' ratings.
+    private Dto.Run? ToApi(ListedRun? found, Dto.RunFeedback? rating)
+    {
+        if (found is null)
+        {
+            return null;
+        }
+
+        var own = found.Run with { Reward = rating?.Reward ?? UnratedReward, Exclusion = null };
+        return ApiResults.From(own, directory) with { Turns = RunMethods.ToTurns(found) };
+    }
 }

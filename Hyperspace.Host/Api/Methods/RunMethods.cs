@@ -78,12 +78,14 @@ internal sealed class RunMethods(
     private Dto.Run ToApi(ListedRun listed) =>
         ApiResults.From(listed.Run, listed.Run.Audience.IsPublic ? directory.In(actors.Scope) : directory) with
         {
+            Verdict = RunInventory.DescribeVerdict(listed.Run.Reward, listed.IsDisputed),
             Exposure = listed.Exposure is { } seen ? new(seen.Lessons, seen.IsHeldOut, seen.Share) : null,
             Feedback = listed.Feedback?.Select(item => ToApi(item, listed.Run.RecordedAt)).ToList(),
             Turns = ToTurns(listed),
         };
 
-    private static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
+    /// <summary>Converts feedback. The reward that came with a run has the time of that run.</summary>
+    public static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
         new(
             item.IsReviewer ? Reviewer : "user",
             item.Reward,
