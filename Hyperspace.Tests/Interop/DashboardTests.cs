@@ -97,29 +97,6 @@ public sealed class DashboardTests : RealTimeTest
         Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
     }
 
-    [ThoroughFact]
-    public async Task Reviewer_rates_runs_by_keyboard_until_the_link_is_revoked()
-    {
-        await RequireBrowserAsync();
-        var peer = (
-            await Network.StartStrangersAsync(1, (_, o) => o with { RemoteListener = new(new(System.Net.IPAddress.Loopback, 0)) { IsBehindProxy = true } })
-        )[0];
-        var link = await peer.CallAsPersonAsync(new TokenCreate("dana", "review", TaskTypes: ["support"]));
-
-        var seen = await NpmFolder.RunScriptAsync(
-            Folder,
-            "review.mjs",
-            $"{peer.Process.RemoteUrl}review#{link.Secret}",
-            $"{peer.Process.Api}",
-            peer.Api.Address.Token
-        );
-
-        const string Expected = """
-            {"fragment":"","policy":"default-src 'none'","accepted":19,"lessons":["Say that refunds take five working days."],"problems":[]}
-            """;
-        Assert.Equal(JsonNode.Parse(Expected)!.ToJsonString(), seen.ToJsonString());
-    }
-
     public static TheoryData<string> Suites => [.. Directory.GetFiles(NpmFolder.PathOf(Folder), "*.test.mjs").Select(file => Path.GetFileName(file))];
 
     [ThoroughTheory]

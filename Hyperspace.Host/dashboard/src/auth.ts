@@ -1,7 +1,8 @@
 // `hyperspace dashboard` puts a one-time code in the URL fragment. The browser sends the code only in the request that exchanges it for a session.
 import { saveNickname } from './nicknames'
 
-const keyName = 'hyperspace-key'
+/** The storage key of the session's token. */
+export const keyName = 'hyperspace-key'
 const raterName = 'hyperspace-rater'
 
 const encode = (text: string) => new TextEncoder().encode(text)
@@ -34,16 +35,6 @@ export async function signIn(): Promise<boolean | null> {
 
 /** Whether this is a reviewer's page on the remote listener. */
 export const isReviewPage = location.pathname === '/review'
-
-/** Returns the token of a reviewer's link. It moves from the address bar into the tab's storage, so that no shared screen shows it. */
-export function takeReviewToken(): string {
-  const token = /^#(sk-hs-\w+)$/.exec(location.hash)?.[1]
-  if (token) {
-    sessionStorage.setItem(keyName, token)
-    history.replaceState(null, '', location.pathname)
-  }
-  return sessionStorage.getItem(keyName) ?? ''
-}
 
 /** Returns the ID that keeps this browser's ratings apart from those of the dashboard's other users. A reviewer's link has its own name. */
 export function getRater(): string | null {

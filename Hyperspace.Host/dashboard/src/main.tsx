@@ -2,8 +2,9 @@ import { signal } from '@preact/signals'
 import { render } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { useQuery, watch } from './data'
-import { isReviewPage, signIn } from './auth'
-import { connect, connection, peer } from './peer'
+import { isReviewPage, keyName, signIn } from './auth'
+import { connect, connection, generation, peer } from './peer'
+import { isOtherLink, link } from './review-link'
 import { segments } from './route'
 import { Circles } from './views/circles'
 import { Health } from './views/health'
@@ -51,7 +52,7 @@ const views = Object.values(groups).flat()
 const isLinkInvalid = signal(false)
 addEventListener('hashchange', async () => {
   // The user may have pasted a new sign-in link into this tab.
-  if (isReviewPage || (await tryLink())) location.reload()
+  if (isReviewPage ? isOtherLink() : await tryLink()) location.reload()
 })
 
 async function tryLink(): Promise<boolean> {
@@ -64,27 +65,35 @@ function Locked() {
   return (
     <main class="locked">
       <h1>Sign in to the dashboard</h1>
+      {generation.value > 0 && <p>Your session has ended, because the peer restarted or 12 hours have passed.</p>}
       <p role="status">{isLinkInvalid.value ? 'This link has expired or was already used. To get a new link, run:' : 'To sign in, run this command on the peer’s machine:'}</p>
       <pre><code>hyperspace dashboard</code></pre>
-      <p class="muted">The command opens the dashboard with a one-time sign-in link.</p>
+      <p class="muted">The command opens the dashboard with a one-time sign-in link. This tab then continues where it was, with any unsaved review.</p>
     </main>
   )
 }
 
 const Page = () => (connection.value === 'ended' ? <Locked /> : <App />)
 
-const ReviewPage = () =>
-  connection.value === 'ended' ? (
-    <main class="locked">
-      <h1>This link is not valid</h1>
-      <p role="status">Open the whole link that you received. If it has expired or was revoked, ask its sender for a new one.</p>
-    </main>
-  ) : (
+const LinkProblem = ({ title, children }: { title: string; children: string }) => (
+  <main class="locked">
+    <h1>{title}</h1>
+    <p role="status">{children}</p>
+  </main>
+)
+
+function ReviewPage() {
+  if (!link) return <LinkProblem title="Open your review link">Open the whole link that you received once in this browser. After that, a bookmark of the page works.</LinkProblem>
+  if (connection.value === 'ended') {
+    return <LinkProblem title="This link is not valid">Open the whole link that you received. If it has expired or was revoked, ask its sender for a new one.</LinkProblem>
+  }
+  return (
     <main class="alone">
       <h1>Review</h1>
-      <Review rest={[]} />
+      <Review />
     </main>
   )
+}
 
 function App() {
   const [name = '', ...rest] = segments.value
@@ -150,7 +159,7 @@ if (!isReviewPage) {
 }
 
 // Signing in from another tab stores a new token.
-addEventListener('storage', () => connection.value === 'ended' && location.reload())
+addEventListener('storage', event => event.key === keyName && connection.value === 'ended' && location.reload())
 
 const app = document.getElementById('app')!
 app.textContent = ''

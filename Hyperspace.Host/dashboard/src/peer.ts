@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals'
 import type { Api, PeerEvents } from '../../../sdk/typescript/src/api'
-import { isReviewPage, provenToken, takeReviewToken } from './auth'
+import { isReviewPage, provenToken } from './auth'
+import { link } from './review-link'
 
 /** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */
 export type Connection = 'connecting' | 'open' | 'lost' | 'ended'
@@ -26,6 +27,7 @@ interface Reply {
 }
 
 const maxBackoff = 5000
+const postTimeout = 90_000
 const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>()
 const listeners = new Set<(events: PeerEvents) => void>()
 let socket: WebSocket | undefined
@@ -73,11 +75,13 @@ function call(method: string, params: unknown = {}): Promise<unknown> {
 
 /** Calls the remote listener, which has no WebSocket. */
 async function post(method: string, params: unknown): Promise<unknown> {
-  const headers = { Authorization: `Bearer ${takeReviewToken()}`, 'Content-Type': 'application/json' }
-  const response = await fetch('/rpc', { method: 'POST', headers, body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }) }).catch(() => undefined)
+  const headers = { Authorization: `Bearer ${link?.token ?? ''}`, 'Content-Type': 'application/json' }
+  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params })
+  const response = await fetch('/rpc', { method: 'POST', headers, body, signal: AbortSignal.timeout(postTimeout) }).catch(() => undefined)
   if (response?.status === 401 || response?.status === 403) connection.value = 'ended'
-  if (!response?.ok) throw new CallError('The peer did not respond. Try again in a moment.', 'DISCONNECTED')
-  const { result, error } = (await response.json()) as Reply
+  const reply = response?.ok ? ((await response.json().catch(() => undefined)) as Reply | undefined) : undefined
+  if (!reply) throw new CallError('The peer did not respond. Try again in a moment.', 'DISCONNECTED')
+  const { result, error } = reply
   if (error) throw new CallError(error.message, error.data?.code ?? 'INTERNAL')
   return result
 }

@@ -1,9 +1,9 @@
-import { useState } from 'preact/hooks'
 import type { PlaybookStatus, RatedRuns, Run } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, LessonText, QueryResult, Stats } from '../components'
 import { useQuery } from '../data'
 import { count, date, day, number, time } from '../format'
 import { peer } from '../peer'
+import { useFilter } from '../route'
 
 const dayMs = 86_400_000
 const minDays = 3
@@ -12,6 +12,7 @@ const maxLabels = 4
 const maxPoints = 10
 const minRunsPerPoint = 5
 const pollInterval = 15_000
+const signed = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0, signDisplay: 'exceptZero' })
 
 const groups = [
   { key: 'with', label: 'with lessons', tone: 'busy' },
@@ -62,12 +63,28 @@ function divide(runs: Run[]): Period[] {
   })
 }
 
+/** Returns the figures of the playbook's summary, or undefined while the holdout supports none. */
+function describeHoldout(playbook: PlaybookStatus | undefined) {
+  if (playbook?.low == null || playbook.high === null) return undefined
+  const { low, high } = playbook
+  // After a change of the held-out share, the summary weights its periods, and the plain rates would contradict it.
+  const isUnweighted = Math.abs(getRate(playbook.with) - getRate(playbook.without) - 50 * (low + high)) < 1e-6
+  return isUnweighted
+    ? { 'Without lessons': formatRate(playbook.without), 'With lessons': <span class="accent">{formatRate(playbook.with)}</span> }
+    : { 'Effect of lessons': <span class="accent">{signed.format(100 * low)} to {signed.format(100 * high)} points</span> }
+}
+
+/** Returns the mean reward of all runs in the chart. Only the holdout may compare runs with and without lessons. */
+const describeLatest = (runs: Run[]) => ({
+  [`Mean reward of ${count(runs.length, 'run')}`]: formatRate({ rated: runs.length, accepted: runs.reduce((total, run) => total + run.reward, 0) }),
+})
+
 export function LearningPanel({ playbooks }: { playbooks: PlaybookStatus[] }) {
   const latest = useQuery(() => peer.runs.list({ limit: 20 }), 0, pollInterval)
-  const [chosen, choose] = useState<string>()
+  const [chosen, choose] = useFilter('type')
   const busiest = [...playbooks].sort((a, b) => b.progress.rated - a.progress.rated)
   const taskTypes = [...new Set([...busiest, ...(latest.data?.filter(isRated) ?? [])].map(item => item.taskType))]
-  const taskType = chosen ?? taskTypes[0]
+  const taskType = chosen || taskTypes[0]
   const choice = taskType && (
     <select aria-label="Task type" value={taskType} onChange={e => choose(e.currentTarget.value)}>
       {taskTypes.map(name => <option key={name}>{name}</option>)}
@@ -108,22 +125,12 @@ export function Rewards({ taskType, playbook }: { taskType: string; playbook: Pl
       {latest => {
         const runs = selectRated(latest)
         const isDaily = !!playbook?.days.length && runs.every(run => !run.exposure)
-        // The holdout's figures come from a random assignment, so they win as soon as they exist.
-        const totals = playbook && (isDaily || playbook.low !== null) ? playbook : tally(runs)
-        const half = Math.floor(runs.length / 2)
-        const figures = {
-          'Without lessons': formatRate(totals.without),
-          'With lessons': totals.with.rated && <span class="accent">{formatRate(totals.with)}</span>,
-          ...(totals.with.rated + totals.without.rated === 0 && {
-            'Earlier runs': formatRate(tally(runs.slice(0, half)).unknown),
-            'Latest runs': formatRate(tally(runs.slice(half)).unknown),
-          }),
-          'Active lessons': playbook?.active,
-        }
+        const figures = { ...(describeHoldout(playbook) ?? describeLatest(runs)), 'Active lessons': playbook?.active }
+        const scope = runs.some(run => run.exposure) ? ', also outside the holdout’s comparison' : ''
         return (
           <>
             <Stats of={figures} />
-            {isDaily ? <Days {...playbook} /> : <Chart periods={divide(runs)} caption={`Mean reward of the latest ${count(runs.length, 'rated run')}`} />}
+            {isDaily ? <Days {...playbook} /> : <Chart periods={divide(runs)} caption={`Mean reward of the latest ${count(runs.length, 'rated run')}${scope}`} />}
           </>
         )
       }}

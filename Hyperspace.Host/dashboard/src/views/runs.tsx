@@ -1,24 +1,28 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import type { Run, RunsListParams, TurnCalls } from '../../../../sdk/typescript/src/api'
+import { useEffect } from 'preact/hooks'
+import type { Run, RunsListParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
-import { count, duration, pretty, toolName } from '../format'
+import { count, number, pretty } from '../format'
 import { peer } from '../peer'
+import { useFilter } from '../route'
 import { Playbook, Playbooks } from './playbook'
+import { Transcript } from './transcript'
 
 const maxTitleLength = 140
 const pageSize = 20
 const pollInterval = 5000
+const verdicts = { unrated: 'Unrated', disputed: 'Disputed', failed: 'Failed', accepted: 'Accepted' }
 
 /** The runs and the effect of their feedback: for all task types, for one (runs/TYPE), or with one run opened (runs/TYPE/ID). */
 export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
   const taskType = chosen || null
+  const [verdict] = useFilter('verdict')
   const types = useQuery(() => peer.playbook.status({ playbooks: false, taskTypes: { trustedOnly: true, limit: 100 } }), 0, 30_000).data?.taskTypes ?? []
   const query = useQuery(() => peer.playbook.status({ taskType }), taskType, pollInterval)
   useEffect(() => void scrollTo(0, 0), [id])
   const choice = (
-    <select aria-label="Task type" value={taskType ?? ''} onChange={e => (location.hash = `#/runs/${encodeURIComponent(e.currentTarget.value)}`)}>
+    <select aria-label="Task type" value={taskType ?? ''} onChange={e => (location.hash = `#/runs/${encodeURIComponent(e.currentTarget.value)}${verdict && `?verdict=${encodeURIComponent(verdict)}`}`)}>
       {[...new Set(['', ...types.map(type => type.taskType), taskType ?? ''])].map(type => <option key={type} value={type}>{type || 'All task types'}</option>)}
     </select>
   )
@@ -34,25 +38,29 @@ export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
 /** A link to a run, named by its task. */
 export function RunLink({ of: run }: { of: Run }) {
   const task = run.input == null ? 'Run without a task description' : pretty(run.input)
-  return <a href={`#/runs/${encodeURIComponent(run.taskType)}/${run.runId}`}>{task.length > maxTitleLength ? `${task.slice(0, maxTitleLength)}…` : task}</a>
+  return <a class="run-link" href={`#/runs/${encodeURIComponent(run.taskType)}/${run.runId}`}>{task.length > maxTitleLength ? `${task.slice(0, maxTitleLength)}…` : task}</a>
 }
+
+const Verdict = ({ of: run }: { of: Run }) =>
+  run.verdict === 'disputed' ? <span class="status warn">reviewers disagree</span> : <Status of={run.verdict} />
 
 const Author = ({ of: run }: { of: Run }) => <><Peer id={run.peerId} /> {!run.trusted && <span class="status warn">stranger</span>}</>
 
 /** Runs, for a reviewer. They hold end users' words, so they are rendered only as text. */
 export function RunList({ title, filter, controls }: { title: string; filter: Pick<RunsListParams, 'taskType' | 'lesson'>; controls?: ComponentChildren }) {
-  const [verdict, setVerdict] = useState<RunsListParams['verdict']>(null)
-  const [offset, setOffset] = useState(0)
+  const [chosen, setVerdict] = useFilter('verdict')
+  const [pageText, setPage] = useFilter('page', '1')
+  const verdict = Object.hasOwn(verdicts, chosen) ? (chosen as keyof typeof verdicts) : null
+  const page = Math.max(1, Number.parseInt(pageText) || 1)
+  const offset = (page - 1) * pageSize
 
   // The extra run reveals whether there is a next page.
   const params = { ...filter, verdict, offset, limit: pageSize + 1 }
   const query = useQuery(() => peer.runs.list(params), JSON.stringify(params), pollInterval)
   const choice = (
-    <select aria-label="Verdict" value={verdict ?? ''} onChange={e => (setVerdict((e.currentTarget.value || null) as typeof verdict), setOffset(0))}>
+    <select aria-label="Verdict" value={verdict ?? ''} onChange={e => (setVerdict(e.currentTarget.value), setPage('1'))}>
       <option value="">All verdicts</option>
-      <option value="unrated">Unrated</option>
-      <option value="failed">Failed</option>
-      <option value="accepted">Accepted</option>
+      {Object.entries(verdicts).map(([value, label]) => <option key={value} value={value}>{label}</option>)}
     </select>
   )
   return (
@@ -60,7 +68,7 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
       <QueryResult of={query}>
         {runs =>
           runs.length === 0 ? (
-            <Empty title="No runs">This peer’s runs and those that your circle shares appear here for 30 days.</Empty>
+            <Empty title={`No ${page > 1 ? 'more ' : ''}${verdict ?? ''} runs`}>This peer’s runs and those that your circle shares appear here for 30 days.</Empty>
           ) : (
             <ul class="lessons runs">
               {runs.slice(0, pageSize).map(run => (
@@ -70,7 +78,7 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
                     {run.output != null && <p><b>Answer:</b> {pretty(run.output)}</p>}
                     <Corrections of={run} />
                     <small>
-                      <Status of={run.verdict} />
+                      <Verdict of={run} />
                       <When at={run.recordedAt} />
                       <a href={`#/runs/${encodeURIComponent(run.taskType)}`}>#{run.taskType}</a>
                       {run.steps.length > 0 && <span>{count(run.steps.length, 'step')}</span>}
@@ -84,14 +92,14 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
           )
         }
       </QueryResult>
-      {offset > 0 && <button class="more" onClick={() => setOffset(offset - pageSize)}>Previous</button>}{' '}
-      {(query.data?.length ?? 0) > pageSize && <button class="more" onClick={() => setOffset(offset + pageSize)}>Next</button>}
+      {offset > 0 && <button class="more" onClick={() => setPage(`${page - 1}`)}>Previous</button>}{' '}
+      {(query.data?.length ?? 0) > pageSize && <button class="more" onClick={() => setPage(`${page + 1}`)}>Next</button>}
     </Card>
   )
 }
 
 const Rate = ({ of: run }: { of: Run }) => (
-  <button aria-label={`Rate run ${run.runId!.slice(0, 8)}`} onClick={() => (location.hash = `#/review/${encodeURIComponent(run.taskType)}/${run.runId}`)}>Rate</button>
+  <button aria-label={`Rate run ${run.runId!.slice(0, 8)}`} onClick={() => (location.hash = `#/review?type=${encodeURIComponent(run.taskType)}&run=${run.runId}`)}>Rate</button>
 )
 
 function RunDetails({ id }: { id: string }) {
@@ -104,8 +112,8 @@ function RunDetails({ id }: { id: string }) {
             <Empty title="No run has this ID">It may have expired or been erased, or be on another peer.</Empty>
           ) : (
             <>
-              <p><Status of={run.verdict} /> Recorded by <Author of={run} />, <When at={run.recordedAt} /></p>
-              <Transcript of={run} />
+              <p><Verdict of={run} /> Recorded by <Author of={run} />, <When at={run.recordedAt} /></p>
+              <Transcript of={run} input={pretty(run.input ?? '–')} />
               <p class="run"><b>Answer:</b> {pretty(run.output ?? '–')}</p>
               <Corrections of={run} />
               <Rate of={run} />
@@ -117,36 +125,11 @@ function RunDetails({ id }: { id: string }) {
   )
 }
 
-const Corrections = ({ of: run }: { of: Run }) => <>{run.feedback?.map((item, i) => item.correction && <p key={i}><b>Correction by {item.link ?? `a ${item.by}`}:</b> {item.correction}</p>)}</>
-
-/** A run up to its answer: the conversation, and then the calls. */
-export const Transcript = ({ of: run, earlier = [], isOpen = false }: { of: Run; earlier?: TurnCalls[]; isOpen?: boolean }) => (
-  <>
-    <dl class="facts run">
-      {(run.turns ?? [{ role: 'user', text: pretty(run.input ?? '–') }]).map((turn, i) => (
-        <div key={i} class={turn.role === 'user' ? 'turn' : 'turn agent'}>
-          <dt>{turn.role === 'user' ? 'User' : 'Agent'}</dt>
-          <dd><blockquote tabIndex={0}>{turn.text}</blockquote></dd>
-          {earlier.map(calls => calls.turn === i && <dd key={i}><Calls of={calls.steps} isOpen={false} /></dd>)}
-        </div>
-      ))}
-    </dl>
-    <Calls of={run.steps} isOpen={isOpen} />
-  </>
-)
-
-const Calls = ({ of: steps, isOpen }: { of: Run['steps']; isOpen: boolean }) => (
-  <ol class="trace">
-    {steps.map((step, i) => (
-      <li key={i} class={step.ok ? '' : 'failed'}>
-        <details open={isOpen || !step.ok}>
-          <summary><b>{toolName(step.name)}</b>{step.durationMs > 0 && <span class="muted">{duration(step.durationMs)}</span>}</summary>
-          {step.thought && <p class="muted">{step.thought}</p>}
-          {step.input != null && <pre tabIndex={0}>{pretty(step.input)}</pre>}
-          {step.error && <p class="error">{step.error}</p>}
-          {step.output != null && <pre tabIndex={0}>{pretty(step.output)}</pre>}
-        </details>
-      </li>
-    ))}
-  </ol>
-)
+/** A run's corrections, and in a disagreement each reviewer's rating. */
+function Corrections({ of: run }: { of: Run }) {
+  const shown = run.feedback?.filter(item => item.correction || (run.verdict === 'disputed' && item.by === 'reviewer' && item.reward !== 0.5)) ?? []
+  const describe = (reward: number) => ({ 0: 'wrong', 1: 'accepted' })[reward] ?? `reward ${number(reward)}`
+  return shown.map(({ link, by, correction, reward }, i) => (
+    <p key={i} class="run"><b>{correction ? 'Correction' : 'Rating'} by {link ?? `a ${by}`}:</b> {correction ?? describe(reward)}</p>
+  ))
+}

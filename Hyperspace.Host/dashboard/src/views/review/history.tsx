@@ -1,0 +1,72 @@
+import type { JSX } from 'preact'
+import type { ReviewedCorrection } from '../../../../../sdk/typescript/src/api'
+import { Card, Empty } from '../../components'
+import { listFields, toDisplay } from '../../json-text'
+import { TaughtLesson } from '../taught'
+import { type Draft, drafts, removeDraft } from './storage'
+
+/** Returns a JSON object as "name: value" pairs. Any other text is unchanged. */
+const summarize = (text: string): string =>
+  listFields(text)
+    .map(({ name, json }) => `${name}: ${toDisplay(json)}`)
+    .join(', ') || text
+
+const describeDraft = ({ text = '', fields = {} }: Draft): string =>
+  [text, ...Object.entries(fields).map(([name, value]) => `${name}: ${value}`)].filter(Boolean).join(', ') || 'An emptied answer'
+
+/** The drafts of the runs that are not on the screen. Renders nothing without any. */
+export function Drafts({ except, onOpen }: { except: string | null; onOpen(runId: string, taskType: string): void }): JSX.Element | null {
+  const others = drafts.value.filter(item => item.runId !== except)
+  if (others.length === 0) return null
+  return (
+    <Card title="Your unsaved drafts">
+      <ul class="lessons">
+        {others.map(({ runId, taskType, draft }) => (
+          <li key={runId}>
+            <div>
+              <p class="draft">{describeDraft(draft)}</p>
+              <small>
+                <span>#{taskType}</span>
+                <button type="button" class="plain" onClick={() => onOpen(runId, taskType)}>
+                  Continue
+                </button>
+                <button type="button" class="plain" onClick={() => removeDraft(runId)}>
+                  Discard draft
+                </button>
+              </small>
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  )
+}
+
+/** The reviewer's latest corrections, with the lessons that they taught. */
+export const Corrections = (props: { of: ReviewedCorrection[]; onOpen(runId: string): void; onChanged(): void }): JSX.Element => (
+  <Card title="Your corrections">
+    {props.of.length === 0 && <Empty title="None yet">Correct an answer to see the lesson that the agent draws from it.</Empty>}
+    <ul class="lessons">
+      {props.of.map(({ runId, task, text, explanation, lessons }) => (
+        <li key={runId}>
+          <div>
+            <div class="runs">
+              <p>
+                <button type="button" class="plain" title="Show or change your rating" onClick={() => props.onOpen(runId)}>
+                  {summarize(task).split('\n')[0] || 'Run without a task description'}
+                </button>
+              </p>
+              <p>
+                <b>You:</b> {summarize(text) || 'marked it as wrong'}
+              </p>
+            </div>
+            {explanation && <small>{explanation}</small>}
+            {lessons.map(lesson => (
+              <TaughtLesson key={lesson.id} of={lesson} onChanged={props.onChanged} />
+            ))}
+          </div>
+        </li>
+      ))}
+    </ul>
+  </Card>
+)
