@@ -96,7 +96,7 @@ public sealed class SharedExampleTests : VirtualTimeTest
 
         await _bob.CallAsync(new LearningFeedback(id, ToJson(true), By: "reviewer", Rater: "bob"));
 
-        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs is [{ Reward: > 0, Verdict: "failed" }]);
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs is [{ Reward: > 0 and < 0.5, Verdict: "disputed" }]);
     }
 
     [Fact]
