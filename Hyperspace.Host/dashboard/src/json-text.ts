@@ -9,6 +9,7 @@ export interface Member {
 
 const tokens = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 const maxLineLength = 80
+const maxIndentation = 16
 
 export function isJson(text: string): boolean {
   try {
@@ -44,9 +45,7 @@ export const listFields = (text: string): Member[] => (text.trimStart().startsWi
 
 /** Replaces the values of an object's fields, and keeps every other character. */
 export const replaceFields = (json: string, getValue: (field: Member) => string): string =>
-  listFields(json)
-    .reverse()
-    .reduce((text, field) => text.slice(0, field.start) + getValue(field) + text.slice(field.start + field.json.length), json)
+  listFields(json).reduceRight((text, field) => text.slice(0, field.start) + getValue(field) + text.slice(field.start + field.json.length), json)
 
 /** Indents a long JSON object or array. Any other text is unchanged. */
 export function indent(text: string): string {
@@ -54,7 +53,7 @@ export function indent(text: string): string {
   let depth = 0
   const newLine = (change: number): string => {
     depth += change
-    return `\n${'  '.repeat(depth)}`
+    return `\n${'  '.repeat(Math.min(depth, maxIndentation))}`
   }
   const parts = Array.from(text.matchAll(tokens), ([token]) => {
     if (token === '{' || token === '[') return token + newLine(1)
@@ -67,3 +66,9 @@ export function indent(text: string): string {
 
 /** Returns a JSON value for a reader: a string without its quotes, and any other value as it is written. */
 export const toDisplay = (json: string): string => (json.startsWith('"') ? (JSON.parse(json) as string) : indent(json))
+
+/** Returns a JSON object as "name: value" pairs. Any other text is unchanged. */
+export const summarize = (text: string): string =>
+  listFields(text)
+    .map(({ name, json }) => `${name}: ${toDisplay(json)}`)
+    .join(', ') || text

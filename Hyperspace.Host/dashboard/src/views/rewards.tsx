@@ -1,3 +1,4 @@
+import { useEffect } from 'preact/hooks'
 import type { PlaybookStatus, RatedRuns, Run } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, LessonText, QueryResult, Stats } from '../components'
 import { useQuery } from '../data'
@@ -120,6 +121,8 @@ function LatestLessons() {
 export function Rewards({ taskType, playbook }: { taskType: string; playbook: PlaybookStatus | undefined }) {
   const hasDays = (playbook?.days.length ?? 0) >= minDays
   const query = useQuery(async () => (hasDays ? [] : peer.runs.list({ taskType, limit: 200 })), `${taskType} ${hasDays}`, pollInterval)
+  // The chart must not lag behind the playbook's count beside it.
+  useEffect(query.refresh, [playbook?.progress.rated])
   return (
     <QueryResult of={query}>
       {latest => {

@@ -4,6 +4,7 @@ import type { Run, RunsListParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { count, number, pretty } from '../format'
+import { summarize } from '../json-text'
 import { peer } from '../peer'
 import { useFilter } from '../route'
 import { Playbook, Playbooks } from './playbook'
@@ -37,14 +38,14 @@ export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
 
 /** A link to a run, named by its task. */
 export function RunLink({ of: run }: { of: Run }) {
-  const task = run.input == null ? 'Run without a task description' : pretty(run.input)
+  const task = run.input == null ? 'Run without a task description' : summarize(pretty(run.input))
   return <a class="run-link" href={`#/runs/${encodeURIComponent(run.taskType)}/${run.runId}`}>{task.length > maxTitleLength ? `${task.slice(0, maxTitleLength)}…` : task}</a>
 }
 
 const Verdict = ({ of: run }: { of: Run }) =>
   run.verdict === 'disputed' ? <span class="status warn">reviewers disagree</span> : <Status of={run.verdict} />
 
-const Author = ({ of: run }: { of: Run }) => <><Peer id={run.peerId} /> {!run.trusted && <span class="status warn">stranger</span>}</>
+const Author = ({ of: run }: { of: Run }) => <><Peer id={run.peerId} />{!run.trusted && <> <span class="status warn">stranger</span></>}</>
 
 /** Runs, for a reviewer. They hold end users' words, so they are rendered only as text. */
 export function RunList({ title, filter, controls }: { title: string; filter: Pick<RunsListParams, 'taskType' | 'lesson'>; controls?: ComponentChildren }) {
@@ -75,7 +76,7 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
                 <li key={run.runId}>
                   <div>
                     <p><RunLink of={run} /></p>
-                    {run.output != null && <p><b>Answer:</b> {pretty(run.output)}</p>}
+                    {run.output != null && <p><b>Answer:</b> {summarize(pretty(run.output))}</p>}
                     <Corrections of={run} />
                     <small>
                       <Verdict of={run} />

@@ -14,15 +14,17 @@ const withoutRepeats = (run: Run): Step[] =>
 /** A run up to its answer: the input or the conversation, and then the calls. With `isOpen`, calls show their texts, and calls without any are left out. */
 export function Transcript(props: { of: Run; input: string; earlier?: TurnCalls[]; isOpen?: boolean }): JSX.Element {
   const { of: run, input, earlier = [], isOpen = false } = props
-  const isRepeat = (step: Step): boolean => step.ok && isSame(step.input, run.input) && isSame(step.output, run.output)
+  const isRepeat = (step: Step): boolean => step.ok && step.input !== null && isSame(step.input, run.input) && isSame(step.output, run.output)
   const steps = isOpen && run.steps.every(isRepeat) ? [] : withoutRepeats(run)
+  const turns = run.turns ?? [{ role: 'user', text: indent(input) }]
+  const first = turns[0]?.text ?? ''
   return (
     <>
-      {!run.turns && listFields(input).length > 0 ? (
-        <Value of={input} />
+      {turns.length === 1 && listFields(first).length > 0 ? (
+        <Message of={first} />
       ) : (
         <dl class="facts run">
-          {(run.turns ?? [{ role: 'user', text: indent(input) }]).map((turn, i) => (
+          {turns.map((turn, i) => (
             <div key={i} class={turn.role === 'user' ? 'turn' : 'turn agent'}>
               <dt>{turn.role === 'user' ? 'User' : 'Agent'}</dt>
               <dd>
@@ -44,21 +46,24 @@ export function Transcript(props: { of: Run; input: string; earlier?: TurnCalls[
   )
 }
 
-/** A text, with a JSON object as its fields. A message of several parts shows its data first, because its text is the same prompt for every row. */
+/** An input's fields. A message of several parts shows its data first, because its text is the same prompt for every row. */
+function Message({ of: text }: { of: string }): JSX.Element {
+  const parts = listFields(text).find(field => field.name === '$parts' && field.json.startsWith('['))
+  if (!parts) return <Value of={text} />
+  const contents = listMembers(parts.json).map(part => listFields(part.json).find(field => field.name === 'content')?.json ?? part.json)
+  const ordered = [...contents.filter(content => !content.startsWith('"')), ...contents.filter(content => content.startsWith('"'))]
+  return (
+    <div class="parts">
+      {ordered.map((content, i) => (
+        <Value key={i} of={toDisplay(content)} />
+      ))}
+    </div>
+  )
+}
+
+/** A text, or a JSON object as its fields. */
 export function Value({ of: text }: { of: string }): JSX.Element {
   const fields = listFields(text)
-  const parts = fields.find(field => field.name === '$parts' && field.json.startsWith('['))
-  if (parts) {
-    const contents = listMembers(parts.json).map(part => listFields(part.json).find(field => field.name === 'content')?.json ?? part.json)
-    const ordered = contents.sort((a, b) => Number(a.startsWith('"')) - Number(b.startsWith('"')))
-    return (
-      <div class="parts">
-        {ordered.map((content, i) => (
-          <Value key={i} of={toDisplay(content)} />
-        ))}
-      </div>
-    )
-  }
   if (fields.length === 0) return <p class="run">{indent(text)}</p>
   return (
     <dl class="row-fields run">

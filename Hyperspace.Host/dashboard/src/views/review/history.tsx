@@ -1,15 +1,9 @@
 import type { JSX } from 'preact'
 import type { ReviewedCorrection } from '../../../../../sdk/typescript/src/api'
 import { Card, Empty } from '../../components'
-import { listFields, toDisplay } from '../../json-text'
+import { summarize } from '../../json-text'
 import { TaughtLesson } from '../taught'
 import { type Draft, drafts, removeDraft } from './storage'
-
-/** Returns a JSON object as "name: value" pairs. Any other text is unchanged. */
-const summarize = (text: string): string =>
-  listFields(text)
-    .map(({ name, json }) => `${name}: ${toDisplay(json)}`)
-    .join(', ') || text
 
 const describeDraft = ({ text = '', fields = {} }: Draft): string =>
   [text, ...Object.entries(fields).map(([name, value]) => `${name}: ${value}`)].filter(Boolean).join(', ') || 'An emptied answer'

@@ -8,7 +8,7 @@ const isBare = (event: KeyboardEvent): boolean => !hasControl(event) && !event.a
 
 const shortcuts = {
   'Control+Enter': { label: 'Ctrl+Enter', matches: event => event.key === 'Enter' && hasControl(event) && !event.shiftKey },
-  'Control+Shift+Enter': { label: 'Ctrl+Shift+Enter', matches: event => event.key === 'Enter' && hasControl(event) && event.shiftKey },
+  'Control+Shift+Enter': { label: 'Ctrl+⇧+Enter', matches: event => event.key === 'Enter' && hasControl(event) && event.shiftKey },
   'Control+Z': { label: 'Ctrl+Z', matches: event => event.key.toLowerCase() === 'z' && hasControl(event) && !event.shiftKey && !isInEditor(event) },
   Enter: { label: 'Enter', matches: event => event.key === 'Enter' && isBare(event) && !(event.target as Element).matches('a, button, summary') },
   ArrowLeft: { label: '←', matches: event => event.key === 'ArrowLeft' && isBare(event) },

@@ -27,7 +27,7 @@ export interface StoredDraft {
 
 const maxDrafts = 50
 const maxDraftsLength = 1_000_000
-const maxSent = 50
+const maxSent = 200
 const owner = link?.id ?? 'dashboard'
 const draftsKey = `hyperspace-drafts-${owner}`
 const sentKey = `hyperspace-sent-${owner}`

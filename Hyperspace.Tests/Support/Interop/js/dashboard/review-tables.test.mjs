@@ -29,7 +29,10 @@ async function runBatch(taskType, content, ...options) {
   })
   await new Promise(listening => model.listen(0, '127.0.0.1', listening))
   const columns = Array.from({ length: 20 }, (_, i) => `a_column_with_a_rather_long_name_${i}`)
-  const rows = [['supplier', 'description', ...columns], ['Acme Rail', 'A ticket to Lyon. '.repeat(40), ...columns.map((_, i) => `00${i}`)]]
+  const rows = [
+    ['supplier', 'description', ...columns],
+    ['Acme Rail', 'A ticket to Lyon. '.repeat(40), ...columns.map((_, i) => `00${i}`)],
+  ]
   await writeFile(join(admin.home, `${taskType}.csv`), rows.map(row => row.join()).join('\n'))
   await writeFile(join(admin.home, 'prompt.txt'), 'You code invoices.')
   await writeFile(join(admin.home, 'schema.json'), JSON.stringify(schema))
@@ -110,4 +113,11 @@ test('words that are typed on an object become a remark, and its fields stay edi
   assert.deepEqual(await listCorrections('remark'), ['Always use Travel for rail.'])
   await button(page, 'Back').click()
   await expectValue(page, 'Remark', 'Always use Travel for rail.')
+})
+
+test('a row that comes with a prompt shows its fields first', async t => {
+  const input = '{"$parts":[{"content":"You code invoices."},{"content":{"supplier":"Acme Rail","2":1.10}}]}'
+  await recordRun(admin, 'prompted', input, 'Supplies')
+  const page = await places.link(t, browser, admin, 'prompted')
+  assert.deepEqual((await task(page).innerText()).split(/\n+/), ['supplier', 'Acme Rail', '2', '1.10', 'You code invoices.'])
 })

@@ -105,7 +105,13 @@ for (const [place, openReview] of Object.entries(places)) {
     const ids = await shareRuns(taskType, 2)
     const page = await openReview(t, browser, admin, taskType)
     const first = await readTask(page)
-    for (const [words, delay] of [['Always greet.', 0], ['Wrong amount', 20], ['A refund is due', 0], ['So be', 800], ['Edit', 0]]) {
+    for (const [words, delay] of [
+      ['Always greet.', 0],
+      ['Wrong amount', 20],
+      ['A refund is due', 0],
+      ['So be', 800],
+      ['Edit', 0],
+    ]) {
       await page.keyboard.type(words, { delay })
       await expectValue(page, 'Answer', words)
       assert.equal(await readTask(page), first)
@@ -175,7 +181,13 @@ test('bookmarks of two links work after a browser restart, each with its own wor
   await restarted.getByText('finn rated 1 run').waitFor()
 
   const [{ feedback }] = await admin.call('runs.list', { taskType: 'shared' })
-  assert.deepEqual(feedback.filter(item => item.link).map(item => [item.link, item.correction]), [['finn', 'A draft of finn'], ['gus', null]])
+  assert.deepEqual(
+    feedback.filter(item => item.link).map(item => [item.link, item.correction]),
+    [
+      ['finn', 'A draft of finn'],
+      ['gus', null],
+    ],
+  )
 })
 
 test('a reviewer rates by keyboard and decides on a lesson, until the link is revoked', async t => {
@@ -201,7 +213,10 @@ test('a reviewer rates by keyboard and decides on a lesson, until the link is re
   await page.getByText('Not read yet').waitFor()
   await page.getByText(`${runs - 1} waiting`).waitFor()
 
-  for (const entry of [{ when: 'confirming a cancellation', do: 'Say that it takes five days.', for: [1] }, { lesson: 1, finding: 'none' }]) {
+  for (const entry of [
+    { when: 'confirming a cancellation', do: 'Say that it takes five days.', for: [1] },
+    { lesson: 1, finding: 'none' },
+  ]) {
     const { id } = await until('a reflection', () => admin.call('learning.beginReflection', { taskType }).then(begun => begun?.id && begun))
     await admin.call('learning.endReflection', { id, answer: JSON.stringify({ lessons: [entry] }) })
   }
@@ -280,6 +295,9 @@ test('Review recovers after a restart of the peer, with its drafts', async t => 
   await expectValue(dashboard, 'Answer', 'A draft in the dashboard')
   await button(dashboard, 'Save correction').click()
   await dashboard.getByText('No run is waiting').waitFor()
-  assert.deepEqual((await listRatings(admin, 'restart')).map(rating => rating[2]), ['A draft in the dashboard', 'A draft on the link'])
+  assert.deepEqual(
+    (await listRatings(admin, 'restart')).map(rating => rating[2]),
+    ['A draft in the dashboard', 'A draft on the link'],
+  )
   await expectVerdict([member], ids['Question 1'], 'failed')
 })

@@ -45,7 +45,13 @@ test('a run that two reviewers rate differently is a disagreement at every membe
     const details = page.getByRole('region', { name: `Run ${id.slice(0, 8)}` })
     await details.getByText('reviewers disagree').waitFor()
     await checkLayout(page, 'runs-details')
-    assert.deepEqual(await details.getByText(/^Rating by .*: \w/).allTextContents().then(texts => texts.sort()), peer === admin ? ['Rating by dana: accepted', 'Rating by eve: wrong'] : [])
+    assert.deepEqual(
+      await details
+        .getByText(/^Rating by .*: \w/)
+        .allTextContents()
+        .then(texts => texts.toSorted()),
+      peer === admin ? ['Rating by dana: accepted', 'Rating by eve: wrong'] : [],
+    )
     assert.match(await peer.run('runs', 'list', taskType, '--verdict', 'disputed'), /, disputed,/)
     assert.match(await peer.run('runs', 'show', id), /verdict +disputed/)
   }
