@@ -30,7 +30,8 @@ const getRate = (runs: RatedRuns) => (100 * runs.accepted) / runs.rated
 const formatRate = (runs: RatedRuns | undefined) => runs?.rated && `${Math.round(getRate(runs))} %`
 // A failed task is recorded although nobody rated it, so a batch's few failures would look like its whole reward.
 const isFailedTask = (run: Run) => run.output == null && run.steps.some(step => !step.ok && step.name.includes('/task.'))
-const isRated = (run: Run) => run.verdict !== 'unrated' && !isFailedTask(run)
+// The playbook does not count a tie between reviewers as rated.
+const isRated = (run: Run) => run.verdict !== 'unrated' && run.reward !== 0.5 && !isFailedTask(run)
 
 // A member's run has no list of lessons, and a run in the holdout hides it until a person has rated that run.
 function getGroup({ exposure }: Run): Group {

@@ -36,6 +36,7 @@ test('a run that two reviewers rate differently is a disagreement at every membe
     const page = await openDashboard(t, browser, peer, `runs/${taskType}`)
     await page.getByText('Nobody rated').waitFor()
     await checkLayout(page, 'runs-disputed')
+    assert.deepEqual(await readFigures(page), {})
     await page.getByLabel('Verdict').selectOption('unrated')
     await page.getByText('Nobody rated').waitFor()
     await page.getByText('May I return it?').waitFor({ state: 'detached' })
