@@ -15,6 +15,8 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
 /// <param name="RatedAt">The time of the rating. If its rater has been erased since, the feedback is rejected.</param>
+/// <param name="Remark">A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected answer.</param>
+/// <param name="Withdraw">Whether to withdraw the rater's earlier feedback instead. The reward, the correction and the remark are then ignored.</param>
 [Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard | Allow.Review, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
     [MaxLength(256)] string RunId,
@@ -22,7 +24,9 @@ public sealed record LearningFeedback(
     [MaxLength(200_000)] object? Correction = null,
     [AllowedValues("user", "reviewer")] string By = "user",
     [MaxLength(256)] string? Rater = null,
-    DateTimeOffset? RatedAt = null
+    DateTimeOffset? RatedAt = null,
+    [MaxLength(200_000)] string? Remark = null,
+    bool Withdraw = false
 ) : IRequest<FeedbackReceipt>;
 
 /// <summary>
@@ -74,7 +78,7 @@ public sealed record RunCasePage(IReadOnlyList<RunCase> Runs, string? Next);
 /// <param name="RecordedAt">The time at which the run was recorded, or else its task ended.</param>
 /// <param name="WorkerRunId">The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs.</param>
 /// <param name="StepId">The step of a plan. Absent for other runs.</param>
-/// <param name="Reviews">Each reviewer's rating. Absent unless the request selects reviewed runs.</param>
+/// <param name="Reviews">Each reviewer's rating, which is 0.5 if it was withdrawn. Absent unless the request selects reviewed runs.</param>
 public sealed record RunCase(
     string Input,
     string Answer,

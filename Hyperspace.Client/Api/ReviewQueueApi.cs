@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections.</summary>
+/// <summary>Returns one of this peer's latest runs, tasks or plans' steps that no reviewer has rated, and the results of the caller's corrections.</summary>
 /// <param name="TaskType">The task type. The default is all of the caller's.</param>
 /// <param name="RunId">The ID of a run to return instead, rated or not.</param>
 /// <param name="Skipped">The IDs of runs to leave out.</param>
@@ -32,10 +32,16 @@ public sealed record ReviewQueue(
     IReadOnlyList<ReviewedCorrection> Corrections,
     int Waiting,
     string? Notice = null,
-    RunFeedback? Rating = null,
+    ReviewerRating? Rating = null,
     string? InputText = null,
     string? OutputText = null
 );
+
+/// <summary>A reviewer's own rating of a run.</summary>
+/// <param name="Reward">The reward, from 0 to 1.</param>
+/// <param name="Correction">The right answer, or null.</param>
+/// <param name="Remark">The remark, or null.</param>
+public sealed record ReviewerRating(double Reward, string? Correction, string? Remark);
 
 /// <summary>The calls that followed a user's message.</summary>
 /// <param name="Turn">The message's index in the run's turns.</param>
@@ -45,7 +51,9 @@ public sealed record TurnCalls(int Turn, IReadOnlyList<KnownStep> Steps);
 /// <summary>A correction and its result.</summary>
 /// <param name="RunId">The run's ID.</param>
 /// <param name="Task">The start of the run's task.</param>
-/// <param name="Text">The correction, which is empty for a bare rating.</param>
+/// <param name="Text">The correction without its remark, or an empty string.</param>
 /// <param name="Lessons">The current versions of the lessons that it made or supports.</param>
 /// <param name="Explanation">The reason that it has no lesson, or null.</param>
-public sealed record ReviewedCorrection(string RunId, string Task, string Text, IReadOnlyList<ReviewedLesson> Lessons, string? Explanation);
+/// <param name="Remark">The remark, or null.</param>
+/// <param name="Redaction">The notice that models and other peers receive it without a credential, or null.</param>
+public sealed record ReviewedCorrection(string RunId, string Task, string Text, IReadOnlyList<ReviewedLesson> Lessons, string? Explanation, string? Remark = null, string? Redaction = null);

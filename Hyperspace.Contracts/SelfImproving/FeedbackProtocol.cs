@@ -25,6 +25,9 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 
     /// <summary>The name of the review link that sent the feedback, or null.</summary>
     public string? Link { get; init; }
+
+    /// <summary>Whether the rater only withdraws their earlier feedback.</summary>
+    public bool IsWithdrawn { get; init; }
 }
 
 /// <summary>Confirms that feedback is stored.</summary>

@@ -52,7 +52,7 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
     {
         // The reward in the task's request has no time, and says nothing about the answer.
         var list = new FeedbackList();
-        foreach (var item in task.Feedback.Where(item => item.TimeMs != 0).OrderByDescending(item => item.IsReviewer))
+        foreach (var item in task.AllFeedback.Where(item => item.TimeMs != 0).OrderByDescending(item => item.IsReviewer))
         {
             var sent = new Feedback(item) { Typed = "", HasOutsideText = task.HasOutsideText };
             sent.Correction = list.CalculateSize() + sent.CalculateSize() <= MaxSealedBytes ? sent.Correction : "";

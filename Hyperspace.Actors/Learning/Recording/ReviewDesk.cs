@@ -13,6 +13,9 @@ public sealed record Reviewer(ProjectScope Scope, string Link, string? Rater)
 {
     private readonly byte[] _hash = Rater is null ? [] : RunKeys.HashUser(Rater);
 
+    /// <summary>Returns the reviewer's own feedback on a run, or null if there is none or another peer stores it.</summary>
+    public Feedback? FindRating(ListedRun run) => run.Feedback?.FirstOrDefault(Wrote);
+
     internal bool Wrote(Feedback feedback) =>
         feedback is { IsReviewer: true, TimeMs: not 0 } && feedback.Link == Link && feedback.Rater.Span.SequenceEqual(_hash);
 }
@@ -22,6 +25,12 @@ public sealed record TracedCorrection(string RunId, string Task, string Text, IR
 {
     /// <summary>The task type, and the name by which lessons cite a member's run that read the correction. Null if this peer reads it.</summary>
     public (string TaskType, string Citation)? WorkerRun { get; init; }
+
+    /// <summary>The text without its credentials.</summary>
+    public string RedactedText => Corrections.ToStored(Text);
+
+    /// <summary>The notice that models and members receive the text without a credential, or null.</summary>
+    public string? Redaction => Corrections.DescribeRedaction(Text);
 }
 
 /// <summary>A model that served a token's runs through the gateway, with the settings for its reflections.</summary>

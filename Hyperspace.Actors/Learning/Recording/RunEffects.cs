@@ -98,7 +98,7 @@ internal sealed class RunEffects(
     {
         foreach (var run in store.ListUncredited())
         {
-            var isFirst = run.Feedback.All(feedback => feedback.TimeMs == 0);
+            var isFirst = run.AllFeedback.All(feedback => feedback.TimeMs == 0);
             await ApplyVerdictAsync(run.Locator, before: null, isFirst).ConfigureAwait(false);
         }
     }
@@ -218,7 +218,7 @@ internal sealed class RunEffects(
     {
         var task = new JudgedWork.OfTask(new(content.TaskId), content.StepId.Length > 0 ? content.StepId : null)
         {
-            IsFromRequest = run.Feedback.All(feedback => feedback.TimeMs == 0),
+            IsFromRequest = run.AllFeedback.All(feedback => feedback.TimeMs == 0),
         };
         var work = new JudgedWork.OfRun(content.Id, run.RecordedAt)
         {

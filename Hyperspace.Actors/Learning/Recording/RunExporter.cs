@@ -173,7 +173,7 @@ public sealed class RunExporter
         var runs =
             from run in page
             where run.IsIn(scope) && run is not { IsConversation: true, Reading: Reading.Paired }
-            let reviews = run.Feedback.Where(item => item is { IsReviewer: true } and not { Link: "", Rater.IsEmpty: true }).ToList()
+            let reviews = run.AllFeedback.Where(item => item is { IsReviewer: true } and not { Link: "", Rater.IsEmpty: true }).ToList()
             where !isReviewed || reviews.Count > 0
             let content = _store.FindContent(run.Number)
             where content is not null

@@ -90,6 +90,7 @@ internal sealed class RunRater(IRunStore store)
             Link = feedback.Link ?? "",
             Reward = feedback.Reward,
             Correction = Corrections.ToStored(feedback.Correction),
+            IsWithdrawn = feedback.IsWithdrawn,
             TimeMs = timeMs,
             RatedMs = feedback.RatedAt?.ToUnixTimeMilliseconds() ?? 0,
             TaskTypes = { scope.TaskTypes ?? [] },

@@ -21,9 +21,6 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     /// <summary>Returns whether a reward accepts its run, or null if it decides nothing. Lists, examples, lessons and counts all use this rule.</summary>
     public static bool? Accepts(double? reward) => reward is { } value && Math.Abs(value - NeutralReward) > 1e-9 ? value > NeutralReward : null;
 
-    /// <summary>Returns whether feedback only withdraws its rater's earlier rating: a neutral reward without a correction.</summary>
-    public static bool IsWithdrawal(Feedback feedback) => Accepts(feedback.Reward) is null && feedback.Correction.Length == 0;
-
     /// <summary>Returns the mean reward of the raters who decide, or null without feedback. Reviewers overrule end users.</summary>
     public static double? GetReward(IReadOnlyList<Feedback> feedback)
     {
@@ -109,8 +106,19 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>Whether the run received no lessons from feedback, for comparison.</summary>
     public bool IsHeldOut { get; init; }
 
-    /// <summary>The feedback of each rater, newest first.</summary>
-    public IReadOnlyList<Feedback> Feedback { get; init; } = [];
+    /// <summary>The feedback of each rater, newest first. The setter moves withdrawals to <see cref="AllFeedback"/>.</summary>
+    public IReadOnlyList<Feedback> Feedback
+    {
+        get;
+        init
+        {
+            AllFeedback = value;
+            field = value.Any(item => item.IsWithdrawn) ? [.. value.Where(item => !item.IsWithdrawn)] : value;
+        }
+    } = [];
+
+    /// <summary>The feedback with the withdrawals. They are stored and forwarded, so that the rating which each replaced cannot return.</summary>
+    public IReadOnlyList<Feedback> AllFeedback { get; private init; } = [];
 
     /// <summary>Whether the run holds an end user's conversation. Such a run is never signed, and never an example.</summary>
     public bool IsConversation => Model is not null;
@@ -142,8 +150,8 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>Whether one reviewer accepted the run and another failed it. The mean reward still decides what the run teaches.</summary>
     public bool IsDisputed => HasReview(isAccepted: true) && HasReview(isAccepted: false);
 
-    /// <summary>Whether no reviewer has rated the run since it was recorded. A withdrawn rating does not count.</summary>
-    public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 } && !Runs.Verdict.IsWithdrawal(item));
+    /// <summary>Whether no reviewer has rated the run since it was recorded.</summary>
+    public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 });
 
     /// <summary>The corrections of the raters who decide.</summary>
     public IEnumerable<string> Corrections =>

@@ -75,13 +75,13 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         var changes = await ChangeAsync(file =>
             {
                 file.Lock(locator);
-                if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
+                if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.AllFeedback, feedback) is not { } merged)
                 {
                     return [];
                 }
 
                 isStored = true;
-                return merged.ToHashSet().SetEquals(run.Feedback) ? [] : [Rate(file, run, merged)];
+                return merged.ToHashSet().SetEquals(run.AllFeedback) ? [] : [Rate(file, run, merged)];
             })
             .ConfigureAwait(false);
         return isStored ? changes : null;
@@ -300,7 +300,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         {
             file.EraseTraces();
             var isRater = file.Scalar("SELECT 1 FROM runs WHERE number = $0 AND runs.user = $1", run.Number, user) is null;
-            return isRater ? Rate(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]) : Erase(file, run);
+            return isRater ? Rate(file, run, [.. run.AllFeedback.Where(item => !item.Rater.Span.SequenceEqual(user))]) : Erase(file, run);
         }
     }
 
@@ -426,7 +426,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         }
 
         // A reviewer's verdict is on the text that they saw.
-        var feedback = known.HasCrashed ? [] : known.Feedback;
+        var feedback = known.HasCrashed ? [] : known.AllFeedback;
         var before = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", known.Number) as byte[] ?? []).Run ?? new();
         var newSteps = added.Content.Run.Steps.Count - before.Steps.Count;
         var wentOn = newSteps > 0 || (newSteps == 0 && feedback.Count == 0 && added.Content.Run.Output != before.Output);

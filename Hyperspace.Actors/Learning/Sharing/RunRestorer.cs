@@ -34,7 +34,7 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
             return;
         }
 
-        if (store.Find(RunKeys.GetLocator(id)) is { } run && run.Feedback.All(feedback => feedback.TimeMs < verdict.RatedMs))
+        if (store.Find(RunKeys.GetLocator(id)) is { } run && run.AllFeedback.All(feedback => feedback.TimeMs < verdict.RatedMs))
         {
             // The earlier raters would be averaged with it, so it takes the place of each.
             var raters = run.Feedback.Where(feedback => feedback.IsReviewer == verdict.IsReviewed).DefaultIfEmpty(new() { IsReviewer = verdict.IsReviewed });

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -13,11 +14,16 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxTaskLength = 200;
-    private const double UnratedReward = 0.5;
 
     private readonly ReviewedLessonMethods _lessons = new(actors, inventory);
 
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct)), .. _lessons.All()];
+
+    private static Dto.ReviewerRating ToRating(Contracts.Wire.Feedback saved)
+    {
+        var (answer, remark) = CorrectionParts.Parse(RunMethods.GetCorrection(saved));
+        return new(saved.Reward, answer.Length > 0 ? answer : null, remark.Length > 0 ? remark : null);
+    }
 
     private async Task<Dto.ReviewQueue> GetNextAsync(Dto.ReviewNext request, CancellationToken cancellationToken)
     {
@@ -28,9 +34,9 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         foreach (var traced in desk.ListCorrections(reviewer))
         {
             var lessons = await _lessons.ListTaughtAsync(traced, cancellationToken);
-            corrections.Add(
-                new(traced.RunId, Truncation.ToLength(traced.Task, MaxTaskLength), traced.Text, lessons, lessons is [] ? traced.Explanation : null)
-            );
+            var (answer, remark) = CorrectionParts.Parse(RequestScope.Caller.IsCodingAgent ? traced.RedactedText : traced.Text);
+            var task = Truncation.ToLength(traced.Task, MaxTaskLength);
+            corrections.Add(new(traced.RunId, task, answer, lessons, lessons is [] ? traced.Explanation : null, remark.Length > 0 ? remark : null, traced.Redaction));
         }
 
         var (next, waiting) = await desk.FindNextAsync(reviewer, request.Skipped ?? []);
@@ -39,7 +45,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
             next = await desk.FindAsync(requestedId, reviewer);
         }
 
-        var rating = next is not null && SavedRating.Find(next, reviewer) is { } saved ? RunMethods.ToApi(saved, next.Run.RecordedAt) : null;
+        var rating = next is not null && reviewer.FindRating(next) is { } saved ? ToRating(saved) : null;
         var run = ToApi(next, rating);
         List<Dto.TurnCalls> earlier = [];
         foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
@@ -75,14 +81,14 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
     }
 
     // The mean reward would reveal the other raters' ratings.
-    private Dto.Run? ToApi(ListedRun? found, Dto.RunFeedback? rating)
+    private Dto.Run? ToApi(ListedRun? found, Dto.ReviewerRating? rating)
     {
         if (found is null)
         {
             return null;
         }
 
-        var own = found.Run with { Reward = rating?.Reward ?? UnratedReward, Exclusion = null };
+        var own = found.Run with { Reward = rating?.Reward ?? RunMethods.UnratedReward, Exclusion = null };
         return ApiResults.From(own, directory) with { Turns = RunMethods.ToTurns(found) };
     }
 }

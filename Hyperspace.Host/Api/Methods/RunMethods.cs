@@ -30,6 +30,9 @@ internal sealed class RunMethods(
     IPeerDirectory directory
 ) : IApiMethods
 {
+    /// <summary>The reward of a run that nobody has rated.</summary>
+    public const double UnratedReward = 0.5;
+
     private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";
 
@@ -69,6 +72,9 @@ internal sealed class RunMethods(
             ),
         };
 
+    /// <summary>Returns a stored correction as the caller may read it. A coding agent is a model, so it receives the redacted text.</summary>
+    public static string GetCorrection(Contracts.Wire.Feedback item) => RequestScope.Caller.IsCodingAgent ? item.Correction : item.AsTyped;
+
     /// <summary>Returns a correction as text.</summary>
     public static string? ToCorrection(object? value) =>
         value is null or string or JsonElement { ValueKind: JsonValueKind.String }
@@ -84,12 +90,11 @@ internal sealed class RunMethods(
             Turns = ToTurns(listed),
         };
 
-    /// <summary>Converts feedback. The reward that came with a run has the time of that run.</summary>
-    public static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
+    private static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
         new(
             item.IsReviewer ? Reviewer : "user",
             item.Reward,
-            (RequestScope.Caller.IsCodingAgent ? item.Correction : item.AsTyped) is { Length: > 0 } text ? text : null,
+            GetCorrection(item) is { Length: > 0 } text ? text : null,
             item.TimeMs == 0
                 ? recordedAt
                 : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
@@ -100,14 +105,15 @@ internal sealed class RunMethods(
     public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, AgentBackend backend, IPeerDirectory directory)
     {
         var link = RequestScope.Caller.ReviewLink;
+        var correction = ToCorrection(request.Correction);
         var submitted = new RunFeedback(ParseRunId(request.RunId), ToReward(Client.ApiJson.From(request.Reward)), link is not null || IsReviewer(request.By))
         {
-            Correction = ToCorrection(request.Correction),
+            Correction = string.IsNullOrWhiteSpace(request.Remark) ? correction : new CorrectionParts(correction ?? "", request.Remark).ToString(),
             Rater = link is null ? request.Rater : null,
             Link = link,
             RatedAt = request.RatedAt,
         };
-        var saved = await backend.RateAsync(submitted);
+        var saved = await backend.RateAsync(request.Withdraw ? submitted with { Reward = UnratedReward, Correction = null, IsWithdrawn = true } : submitted);
         var place = saved.Audience.IsPrivate ? "be recorded here" : $"appear at a member of the circle '{directory.GetAudienceName(saved.Audience)}'";
         var waits = $"The feedback waits {RunLogLimits.FeedbackLifetime.Days} days";
         return saved switch

@@ -45,9 +45,12 @@ internal sealed class BrowserReviews(ApiClient api, BatchJournal journal)
         }
 
         // One reviewer's acceptance must not hide another's correction.
-        var chosen = ratings.MaxBy(rating => (rating.Correction is not null, rating.Reward < Review.Neutral, rating.At))!;
+        var chosen = ratings.MaxBy(rating => (rating.Correction is not null, rating.Reward < Review.Neutral, rating.Reward > Review.Neutral, rating.At))!;
         var ratedAt = ratings.Max(rating => rating.At);
-        return ratedAt <= attempt.ImportedAt ? null : new(attempt, ToReview(chosen, attempt, run.Answer), ratedAt);
+        var review = ToReview(chosen, attempt, run.Answer);
+
+        // A withdrawn rating removes only the review that it had brought.
+        return ratedAt <= attempt.ImportedAt || (review == Review.None && !attempt.IsImported) ? null : new(attempt, review, ratedAt);
     }
 
     private Review ToReview(Client.Api.RunFeedback rating, Attempt attempt, string shown)

@@ -126,7 +126,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         var answer = review.Answer is null or Review.Cleared ? null : StrictJson.ParseNode(review.Answer);
         return (answer, remark) switch
         {
-            (null, "") => (review.Remark.Length > 0 ? 1 : Review.Neutral, null),
+            (null, "") => (1, null),
             (null, _) => (Review.Neutral, remark),
             (_, "") => (0, Values.ToElement(answer)),
             _ => (0, new CorrectionParts(JsonText.ToCell(answer), remark).ToString()),
@@ -185,6 +185,12 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         var (reward, correction) = ToRating(review);
         try
         {
+            if (review == Review.None)
+            {
+                await api.CallAsync(new LearningFeedback(attempt.TaskId, Review.Neutral, By: rater, Withdraw: true), cancellationToken);
+                return reviewed;
+            }
+
             await api.CallAsync(new RecursiveRate(attempt.TaskId, reward, Correction: correction, By: rater), cancellationToken);
             report.CountReview(reward == 0, correction is not null, reward == 1);
             return reviewed;

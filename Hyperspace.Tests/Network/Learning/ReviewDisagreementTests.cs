@@ -53,16 +53,35 @@ public sealed class ReviewDisagreementTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Neutral_rating_without_a_correction_returns_the_run_to_the_queue()
+    public async Task Withdrawn_rating_counts_for_nothing_and_returns_the_run_to_the_queue()
     {
         var peer = await Network.StartAsync("ada");
         var id = (await peer.CallAsync(new AgentStep(TaskType, Task: "Code it.", Run: new([], "Travel")))).RunId!;
+        await peer.CallAsync(new LearningFeedback(id, false));
         await RateAsync(peer, id, "dana", isAccepted: true);
         Assert.Null((await peer.CallAsPersonAsync(new ReviewNext(Rater: "dana"))).Run);
 
-        await peer.CallAsPersonAsync(new LearningFeedback(id, 0.5, By: "reviewer", Rater: "dana"));
+        await peer.CallAsPersonAsync(new LearningFeedback(id, true, By: "reviewer", Rater: "dana", Withdraw: true));
 
-        Assert.True(await peer.CallAsPersonAsync(new ReviewNext(Rater: "dana")) is { Waiting: 1, Rating: null, Run.Verdict: "unrated" });
+        Assert.True(await peer.CallAsPersonAsync(new ReviewNext(Rater: "dana")) is { Waiting: 1, Rating: null });
+        Assert.True(await peer.CallAsync(new RunsList(Id: id)) is [{ Verdict: "failed", Feedback: [{ By: "user" }] }]);
+        await RateAsync(peer, id, "eve", isAccepted: true);
+        Assert.Equal(1, Assert.Single(await peer.CallAsync(new RunsList(Id: id))).Reward);
+    }
+
+    [Theory]
+    [InlineData("Travel", "It is a ticket.", "Travel\n\nRemark: It is a ticket.", "Travel")]
+    [InlineData(null, "Too vague.", "Remark: Too vague.", null)]
+    public async Task Remark_is_stored_with_the_correction_and_shown_apart(string? correction, string remark, string stored, string? expected)
+    {
+        var peer = await Network.StartAsync("ada");
+        var id = (await peer.CallAsync(new AgentStep(TaskType, Task: "Code it.", Run: new([], "Supplies")))).RunId!;
+
+        await peer.CallAsPersonAsync(new LearningFeedback(id, false, correction, "reviewer", "dana", Remark: remark));
+
+        Assert.Equal(new ReviewerRating(0, correction, remark), (await peer.CallAsPersonAsync(new ReviewNext(RunId: id, Rater: "dana"))).Rating);
+        var exported = Assert.Single((await peer.CallAsync(new RunsExport(Reviewed: true))).Runs);
+        Assert.Equal((stored, expected), (exported.Correction, exported.Expected));
     }
 
     private static Task<FeedbackReceipt> RateAsync(TestPeer peer, string id, string rater, bool isAccepted) =>

@@ -102,6 +102,25 @@ public sealed class BatchBrowserReviewTests : BatchTest
         Assert.Equal("Use billing.", Folder.Column("answer")[0]);
     }
 
+    [Fact]
+    public async Task Withdrawn_rating_leaves_the_results_and_removes_no_review_of_the_file()
+    {
+        await RunAsync();
+        await RateAsync(0, false, "Use billing.");
+        Folder.Edit(rows => rows[1]["answer"] = "Use cards.");
+        await RunAsync();
+        await RateAsync(1, true);
+
+        foreach (var id in Folder.Column("task_id")[..2])
+        {
+            await Peer.CallAsync(new LearningFeedback(id, 0.5, By: "reviewer", Rater: "dana", Withdraw: true));
+        }
+
+        await RunAsync();
+
+        Assert.Equal(["Use general.", "Use cards."], Folder.Column("answer")[..2]);
+    }
+
     private Task<FeedbackReceipt> RateAsync(int row, bool isRight, string? correction = null, string rater = "dana") =>
         Peer.CallAsync(new LearningFeedback(Folder.Column("task_id")[row], isRight, correction, "reviewer", rater));
 }

@@ -1,6 +1,6 @@
 // Derives the editor's contents, and the correction that they make, from an answer, its saved correction and a draft.
 import { indent, isJson, listFields, type Member, replaceFields, toDisplay } from '../../json-text'
-import type { Draft } from './storage'
+import type { Draft, Rating } from './storage'
 
 /** A field of an answer that is a JSON object. */
 export interface AnswerField {
@@ -14,18 +14,21 @@ export interface AnswerField {
 }
 
 export interface Answer {
-  /** Whether the agent's answer is a JSON object. */
-  hasFields: boolean
-  /** Whether the editor shows the fields. Otherwise it shows the text. */
-  showsFields: boolean
+  /** The fields of an answer that is a JSON object. Any other answer has none, and is edited as text. */
   fields: AnswerField[]
   text: string
+  remark: string
   /** Whether the editor holds the agent's own answer. */
   isOriginal: boolean
   /** Whether the draft holds anything that is not saved. */
   isChanged: boolean
-  /** The correction to save, or null if the editor holds nothing new and valid. */
-  correction: string | null
+  /** The rating to save, or null if the editor holds nothing new and valid. */
+  rating: Rating | null
+}
+
+/** The answer in the editor. Its correction is null if it is the agent's, and undefined if it is invalid. */
+interface Edit extends Pick<Answer, 'fields' | 'text' | 'isChanged'> {
+  correction: string | null | undefined
 }
 
 // A text area normalizes line ends, which must not count as an edit.
@@ -48,9 +51,7 @@ function validate(field: Member, value: string): string | undefined {
   return field.json.startsWith('[') ? 'Enter a JSON list, such as ["a", "b"], or null.' : 'Enter a JSON object, such as {"a": 1}, or null.'
 }
 
-function readObject(output: string, saved: string | null, draft: Draft): Answer {
-  const savedRemark = saved !== null && listFields(saved).length === 0 ? normalize(saved) : ''
-  const base = saved === null || savedRemark ? output : saved
+function readObject(output: string, base: string, draft: Draft): Edit {
   const typed = new Map(Object.entries(draft.fields ?? {}))
   const getValue = (field: Member): string => typed.get(field.name) ?? toValue(field)
   const originals = new Map(listFields(output).map(field => [field.name, toValue(field)]))
@@ -62,22 +63,27 @@ function readObject(output: string, saved: string | null, draft: Draft): Answer 
     problem: validate(field, getValue(field)),
   }))
   const json = replaceFields(base, field => toJson(field, getValue(field)))
-  const text = draft.text ?? savedRemark
-  const isNewRemark = !isSameText(text, savedRemark)
-  const showsFields = !(draft.isRemark ?? savedRemark !== '')
-  const isOriginal = showsFields && fields.length === originals.size && fields.every(field => originals.get(field.name) === field.value)
-  const object = json !== base && !isOriginal && fields.every(field => !field.problem) ? json : null
-  const remark = isNewRemark && text.trim() ? text : null
-  return { hasFields: true, showsFields, fields, text, isOriginal, isChanged: json !== base || isNewRemark, correction: showsFields ? object : remark }
+  const isOriginal = fields.length === originals.size && fields.every(field => originals.get(field.name) === field.value)
+  const valid = fields.some(field => field.problem) ? undefined : json
+  return { fields, text: '', isChanged: json !== base, correction: isOriginal ? null : valid }
 }
 
-export function readAnswer(output: string, saved: string | null, draft: Draft = {}): Answer {
-  if (listFields(output).length > 0) return readObject(output, saved, draft)
+function readText(output: string, saved: string | null, draft: Draft): Edit {
   const original = normalize(indent(output))
   const base = saved === null ? original : normalize(saved)
   const text = draft.text ?? base
-  const isChanged = !isSameText(text, base)
-  const isOriginal = isSameText(text, original)
-  const correction = isChanged && !isOriginal && text.trim() ? text : null
-  return { hasFields: false, showsFields: false, fields: [], text, isOriginal, isChanged, correction }
+  const valid = text.trim() ? text : undefined
+  return { fields: [], text, isChanged: !isSameText(text, base), correction: isSameText(text, original) ? null : valid }
+}
+
+export function readAnswer(output: string, saved: Rating | null, draft: Draft = {}): Answer {
+  const base = saved?.correction ?? output
+  const hasFields = listFields(output).length > 0 && listFields(base).length > 0
+  const { correction, ...edit } = hasFields ? readObject(output, base, draft) : readText(output, saved?.correction ?? null, draft)
+  const savedRemark = normalize(saved?.remark ?? '')
+  const remark = draft.remark ?? savedRemark
+  const isChanged = edit.isChanged || !isSameText(remark, savedRemark)
+  const isValid = isChanged && correction !== undefined && (correction !== null || remark.trim() !== '')
+  const rating = isValid ? { reward: 0, correction, remark: remark.trim() || null } : null
+  return { ...edit, remark, isOriginal: correction === null, isChanged, rating }
 }

@@ -6,45 +6,35 @@ import type { Draft } from './storage'
 interface EditorProps {
   of: Answer
   draft: Draft | undefined
-  textArea: RefObject<HTMLTextAreaElement | null>
+  remarkArea: RefObject<HTMLTextAreaElement | null>
   onChange(draft: Draft): void
 }
 
-/** Edits an answer: a JSON object field by field or as a remark, and any other answer as text. */
-export function Editor({ of: answer, draft, textArea, onChange }: EditorProps): JSX.Element {
+/** Edits an answer as text, or field by field if it is a JSON object. The remark has its own box, so that no remark becomes a table's answer. */
+export function Editor({ of: answer, draft, remarkArea, onChange }: EditorProps): JSX.Element {
   const id = useId()
-  const label = answer.hasFields && !answer.showsFields ? 'Remark' : 'Answer'
-  const hint = answer.hasFields ? 'A remark is saved instead of corrected fields.' : 'If it is wrong, edit it, or type the right answer or a remark.'
   const change = (name: string, value: string): void => onChange({ ...draft, fields: { ...draft?.fields, [name]: value } })
   return (
     <div class="editor">
-      <header>
-        <b id={id}>{label}</b>
-        {answer.hasFields && (
-          <button type="button" class="plain" onClick={() => onChange({ ...draft, isRemark: answer.showsFields })}>
-            {answer.showsFields ? 'Write a remark instead' : 'Edit the fields instead'}
-          </button>
-        )}
-      </header>
-      {answer.showsFields && (
+      <b id={id}>Answer</b>
+      {answer.fields.length > 0 ? (
         <fieldset aria-labelledby={id}>
           {answer.fields.map((field, i) => (
             <FieldEditor key={i} of={field} onInput={value => change(field.name, value)} />
           ))}
         </fieldset>
+      ) : (
+        <textarea aria-labelledby={id} rows={1} value={answer.text} onInput={event => onChange({ ...draft, text: event.currentTarget.value })} />
       )}
-      {/* The text area always exists, so that it can receive the key that starts a remark. */}
-      <div class={answer.showsFields ? 'sr-only' : 'field'} aria-hidden={answer.showsFields}>
-        <textarea
-          ref={textArea}
-          aria-label={answer.hasFields ? 'Remark' : 'Answer'}
-          tabIndex={answer.showsFields ? -1 : 0}
-          rows={3}
-          value={answer.text}
-          onInput={event => onChange({ ...draft, text: event.currentTarget.value, isRemark: true })}
-        />
-        <small>{hint}</small>
-      </div>
+      <b id={`${id}-remark`}>Remark</b>
+      <textarea
+        ref={remarkArea}
+        aria-labelledby={`${id}-remark`}
+        rows={1}
+        placeholder="What is wrong, and what to do instead"
+        value={answer.remark}
+        onInput={event => onChange({ ...draft, remark: event.currentTarget.value })}
+      />
     </div>
   )
 }

@@ -5,8 +5,8 @@ import { summarize } from '../../json-text'
 import { TaughtLesson } from '../taught'
 import { type Draft, drafts, removeDraft } from './storage'
 
-const describeDraft = ({ text = '', fields = {} }: Draft): string =>
-  [text, ...Object.entries(fields).map(([name, value]) => `${name}: ${value}`)].filter(Boolean).join(', ') || 'An emptied answer'
+const describeDraft = ({ text = '', fields = {}, remark = '' }: Draft): string =>
+  [text, ...Object.entries(fields).map(([name, value]) => `${name}: ${value}`), remark].filter(Boolean).join(', ') || 'An emptied answer'
 
 /** The drafts of the runs that are not on the screen. Renders nothing without any. */
 export function Drafts({ except, onOpen }: { except: string | null; onOpen(runId: string, taskType: string): void }): JSX.Element | null {
@@ -41,7 +41,7 @@ export const Corrections = (props: { of: ReviewedCorrection[]; onOpen(runId: str
   <Card title="Your corrections">
     {props.of.length === 0 && <Empty title="None yet">Correct an answer to see the lesson that the agent draws from it.</Empty>}
     <ul class="lessons">
-      {props.of.map(({ runId, task, text, explanation, lessons }) => (
+      {props.of.map(({ runId, task, text, remark, redaction, explanation, lessons }) => (
         <li key={runId}>
           <div>
             <div class="runs">
@@ -51,9 +51,10 @@ export const Corrections = (props: { of: ReviewedCorrection[]; onOpen(runId: str
                 </button>
               </p>
               <p>
-                <b>You:</b> {summarize(text) || 'marked it as wrong'}
+                <b>You:</b> {[summarize(text), remark].filter(Boolean).join('\n') || 'marked it as wrong'}
               </p>
             </div>
+            {redaction && <small>{redaction}</small>}
             {explanation && <small>{explanation}</small>}
             {lessons.map(lesson => (
               <TaughtLesson key={lesson.id} of={lesson} onChanged={props.onChanged} />

@@ -47,7 +47,6 @@ export interface Queue {
 
 const pollInterval = 3000
 const maxSkipped = 1000
-const withdrawal: Rating = { reward: 0.5, correction: null }
 
 const getEntry = (): Entry | null => history.state as Entry | null
 
@@ -98,8 +97,7 @@ export function useQueue(): Queue {
     if (work.isSaving) return false
     work.isSaving = true
     try {
-      const { reward, correction } = rating ?? withdrawal
-      const { status } = await peer.learning.feedback({ runId, by: 'reviewer', rater: getRater(), reward, correction })
+      const { status } = await peer.learning.feedback({ runId, by: 'reviewer', rater: getRater(), ...(rating ?? { reward: 0.5, withdraw: true }) })
       if (status === 'waiting') rememberSent(runId, rating)
       if (rating) work.rated.add(runId)
       else work.rated.delete(runId)

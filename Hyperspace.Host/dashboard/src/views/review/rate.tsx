@@ -19,8 +19,9 @@ interface RateProps {
 }
 
 /** Returns a rating as a past participle, as in "You accepted this answer". */
-export function describeRating({ reward, correction }: Rating): string {
+export function describeRating({ reward, correction, remark }: Rating): string {
   if (correction !== null) return 'corrected'
+  if (remark !== null) return 'commented on'
   return reward > 0.5 ? 'accepted' : 'rejected'
 }
 
@@ -29,16 +30,16 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
   const [unconfirmed, setUnconfirmed] = useState<Rating>()
   const context = useRef<HTMLElement>(null)
   const editor = useRef<HTMLDivElement>(null)
-  const textArea = useRef<HTMLTextAreaElement>(null)
+  const remarkArea = useRef<HTMLTextAreaElement>(null)
   const output = queue.outputText ?? ''
-  const saved = rating?.correction ?? null
+  const savedText = [rating?.correction, rating?.remark].filter(Boolean).join('\n\n')
   const draft = findDraft(runId)
 
   // A draft without changes only holds the editor's state, such as a typed space, so it is not stored.
   const [idleDraft, setIdleDraft] = useState<Draft>()
-  const answer = readAnswer(output, saved, draft ?? idleDraft)
+  const answer = readAnswer(output, rating, draft ?? idleDraft)
   function change(changed: Draft): void {
-    const isChanged = readAnswer(output, saved, changed).isChanged
+    const isChanged = readAnswer(output, rating, changed).isChanged
     setIdleDraft(isChanged ? undefined : changed)
     if (isChanged) saveDraft({ runId, taskType: run.taskType, draft: changed })
     else removeDraft(runId)
@@ -50,24 +51,24 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
     context.current?.scrollTo(0, lastTurn?.offsetTop ?? 0)
   }, [])
 
-  // Typing replaces the agent's answer, and continues the reviewer's own text.
-  function focusText(): void {
-    const length = answer.text.length
-    textArea.current?.focus()
-    textArea.current?.setSelectionRange(answer.isOriginal && !answer.hasFields ? 0 : length, length)
-  }
+  // Words that are typed outside the editor continue the remark, so they never replace the answer.
   useKeys(event => {
-    if (startsText(event)) focusText()
+    if (startsText(event)) {
+      remarkArea.current?.focus()
+      remarkArea.current?.setSelectionRange(answer.remark.length, answer.remark.length)
+    }
     if (event.key === 'Escape' && event.target instanceof HTMLElement) event.target.blur()
   })
   function edit(): void {
-    if (answer.showsFields) editor.current?.querySelector<HTMLElement>('textarea, select')?.focus()
-    else focusText()
+    const control = editor.current?.querySelector<HTMLElement>('textarea, select')
+    control?.focus()
+    if (control instanceof HTMLTextAreaElement && answer.isOriginal) control.select()
   }
 
   function judge(reward: number): void {
-    if (saved === null) void onRate({ reward, correction: null })
-    else setUnconfirmed({ reward, correction: null })
+    const verdict = { reward, correction: null, remark: null }
+    if (savedText) setUnconfirmed(verdict)
+    else void onRate(verdict)
   }
 
   return (
@@ -81,9 +82,9 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
         <Transcript of={run} input={queue.inputText ?? '–'} earlier={queue.earlier} isOpen />
       </section>
       <div ref={editor}>
-        <Editor of={answer} draft={draft ?? idleDraft} textArea={textArea} onChange={change} />
+        <Editor of={answer} draft={draft ?? idleDraft} remarkArea={remarkArea} onChange={change} />
       </div>
-      {!answer.showsFields && !answer.isOriginal && (
+      {answer.fields.length === 0 && !answer.isOriginal && (
         <section class="original" aria-label="The agent’s answer">
           <b>The agent’s answer</b>
           <Value of={output || '–'} />
@@ -95,11 +96,11 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
             {error}
           </p>
         )}
-        {answer.isChanged && !answer.correction && <p class="muted">Enter a valid change to save, or discard your draft to accept the answer.</p>}
+        {answer.isChanged && !answer.rating && <p class="muted">Enter a valid change to save, or discard your draft to accept the answer.</p>}
         {answer.isChanged ? (
           <>
-            <Shortcut keys="Control+Enter" class="primary" disabled={!answer.correction} onClick={() => onRate({ reward: 0, correction: answer.correction })}>
-              {answer.hasFields && !answer.showsFields ? 'Save remark' : 'Save correction'}
+            <Shortcut keys="Control+Enter" class="primary" disabled={!answer.rating} onClick={() => answer.rating && onRate(answer.rating)}>
+              {answer.isOriginal ? 'Save remark' : 'Save correction'}
             </Shortcut>
             <button type="button" onClick={() => removeDraft(runId)}>
               Discard
@@ -107,7 +108,7 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
           </>
         ) : (
           <>
-            <Shortcut keys="Control+Enter" class={saved === null ? 'primary' : ''} onClick={() => judge(1)}>
+            <Shortcut keys="Control+Enter" class={savedText ? '' : 'primary'} onClick={() => judge(1)}>
               Accept
             </Shortcut>
             <Shortcut keys="Enter" onClick={edit}>
@@ -128,7 +129,7 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
           title="Delete your correction?"
           action={unconfirmed.reward > 0 ? 'Delete and accept' : 'Delete and mark as wrong'}
           danger
-          subject={<blockquote tabIndex={0}>{saved}</blockquote>}
+          subject={<blockquote tabIndex={0}>{savedText}</blockquote>}
           submit={() => onRate(unconfirmed)}
           onDone={() => setUnconfirmed(undefined)}
           onClose={() => setUnconfirmed(undefined)}

@@ -1,21 +1,16 @@
 // The work that a reviewer's browser stores: unsaved drafts, and ratings that only another peer can read.
 import { signal } from '@preact/signals'
+import type { ReviewerRating } from '../../../../../sdk/typescript/src/api'
 import { link } from '../../review-link'
 
-/** A verdict on a run. A reward of 0.5 without a correction withdraws an earlier one. */
-export interface Rating {
-  reward: number
-  correction: string | null
-}
+export type Rating = ReviewerRating
 
-/** The unsaved changes to a run's answer. */
+/** The unsaved changes to a run's answer. A part is absent if the reviewer has not changed it. */
 export interface Draft {
-  /** The typed answer or remark. Absent if the reviewer has not changed it. */
   text?: string
   /** The typed values of a JSON object's changed fields, by name. */
   fields?: Record<string, string>
-  /** Whether a remark replaces the fields. Absent if the saved rating decides. */
-  isRemark?: boolean
+  remark?: string
 }
 
 /** A draft with its run's ID and task type. */

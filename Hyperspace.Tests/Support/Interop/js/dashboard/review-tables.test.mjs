@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
@@ -47,6 +47,7 @@ async function checkFirstScreen(page, name) {
   assert.ok(editor.y + editor.height <= verdicts.y && verdicts.y + verdicts.height <= phone.height, JSON.stringify({ editor, verdicts }))
 }
 
+const readResults = taskType => readFile(join(admin.home, `${taskType}.results.csv`), 'utf8')
 const listCorrections = async taskType => (await listRatings(admin, taskType)).map(rating => rating[2])
 
 for (const [place, openReview] of Object.entries(places)) {
@@ -63,6 +64,8 @@ for (const [place, openReview] of Object.entries(places)) {
     await button(page, 'Save correction').click()
     await page.getByText('No run is waiting').waitFor()
     assert.deepEqual(await listCorrections(taskType), ['Travel'])
+    await runBatch(taskType, '{"lessons": []}')
+    assert.match(await readResults(taskType), /,Travel,,,0,task_/)
     assert.deepEqual(await member.call('runs.list', { taskType }), [])
   })
 
@@ -94,6 +97,8 @@ for (const [place, openReview] of Object.entries(places)) {
     await button(page, 'Save correction').click()
     await page.getByText('No run is waiting').waitFor()
     assert.deepEqual(await listCorrections(taskType), [corrected.replace('1.10', '20.50').replace('null', '"007"')])
+    await runBatch(taskType, '{"lessons": []}', '--schema', 'schema.json')
+    assert.match(await readResults(taskType), /,"Travel ""2""",20.50,12345678901234567890,true,"\[""a"",2.50\]",007,,,0,task_/)
     assert.deepEqual(await member.call('runs.list', { taskType }), [])
   })
 }
@@ -104,15 +109,35 @@ test('words that are typed on an object become a remark, and its fields stay edi
   await textbox(page, 'net').waitFor()
   await page.keyboard.type('Always use Travel for rail.')
   await expectValue(page, 'Remark', 'Always use Travel for rail.')
-  await button(page, 'Edit the fields instead').click()
   await expectValue(page, 'account', 'Supplies')
-  await button(page, 'Write a remark instead').click()
   await checkLayout(page, 'review-remark')
   await button(page, 'Save remark').click()
   await page.getByText('No run is waiting').waitFor()
-  assert.deepEqual(await listCorrections('remark'), ['Always use Travel for rail.'])
+  assert.deepEqual(await listCorrections('remark'), ['Remark: Always use Travel for rail.'])
   await button(page, 'Back').click()
   await expectValue(page, 'Remark', 'Always use Travel for rail.')
+})
+
+test('a plan is reviewed step by step', async t => {
+  const taskType = 'planned'
+  const steps = Array.from({ length: 250 }, (_, row) => ({ id: `row${row}`, taskType, input: { supplier: `Supplier ${row}` } }))
+  await using _worker = await serve(member, taskType, task => `Account of ${task.data.supplier}`)
+  const { taskId } = await admin.call('recursive.run', { task: 'Code these.', taskType, plan: { steps } })
+  const page = await places.link(t, browser, admin, taskType, phone)
+  await page.getByText('250 waiting').waitFor()
+  const supplier = await task(page).getByRole('definition').textContent()
+  await expectValue(page, 'Answer', `Account of ${supplier}`)
+  await checkLayout(page, 'review-plan')
+
+  await textbox(page, 'Answer').fill('Travel')
+  await button(page, 'Save correction').click()
+  await page.getByText('249 waiting').waitFor()
+  await button(page, 'Back').click()
+  await expectValue(page, 'Answer', 'Travel')
+
+  const [run] = (await admin.call('runs.export', { taskType, reviewed: true })).runs
+  assert.deepEqual([run.taskId, run.stepId, run.expected], [taskId, `row${supplier.split(' ')[1]}`, 'Travel'])
+  assert.deepEqual(await member.call('runs.list', { taskType }), [])
 })
 
 test('a row that comes with a prompt shows its fields first', async t => {

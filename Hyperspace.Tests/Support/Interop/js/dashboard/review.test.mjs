@@ -57,7 +57,7 @@ for (const [place, openReview] of Object.entries(places)) {
     await page.keyboard.type('Be brief.')
     await page.keyboard.press('Control+Enter')
     await nextTask(page, first)
-    assert.deepEqual(await listRatings(admin, taskType), [[first, 0, `${correction}Be brief.`]])
+    assert.deepEqual(await listRatings(admin, taskType), [[first, 0, `${correction}\n\nRemark: Be brief.`]])
     await expectVerdict([member], ids[first], 'failed')
   })
 
@@ -113,7 +113,8 @@ for (const [place, openReview] of Object.entries(places)) {
       ['Edit', 0],
     ]) {
       await page.keyboard.type(words, { delay })
-      await expectValue(page, 'Answer', words)
+      await expectValue(page, 'Remark', words)
+      await expectValue(page, 'Answer', 'Thank you.')
       assert.equal(await readTask(page), first)
       await button(page, 'Discard').click()
     }
@@ -141,6 +142,24 @@ test('a correction of a teammate’s run is shown again, and reaches its peer', 
   await page.goBack()
   await expectValue(page, 'Answer', correction)
   await until('the correction', async () => (await listRatings(admin, 'theirs')).some(rating => rating[2] === correction))
+})
+
+test('a correction is stored as typed, and a credential in it stays on this peer', async t => {
+  const ids = await shareRuns('typed', 2)
+  const page = await places.link(t, browser, admin, 'typed')
+  const texts = ['reset your password: click "Forgot password"', 'Set DB_PASSWORD=hunter2hunter2 first.']
+  for (const [rated, text] of texts.entries()) {
+    await textbox(page, 'Answer').fill(text)
+    await button(page, 'Save correction').click()
+    await page.getByText(`${2 - rated} waiting`).waitFor({ state: 'detached' })
+    await page.getByRole('region', { name: 'Your corrections' }).getByText(text).waitFor()
+    assert.equal(await page.getByText('looks like a credential').count(), rated)
+  }
+  await page.goBack()
+  await expectValue(page, 'Answer', texts[1])
+  assert.deepEqual(new Set((await listRatings(admin, 'typed')).map(rating => rating[2])), new Set(texts))
+  for (const id of Object.values(ids)) await expectVerdict([member], id, 'failed')
+  assert.doesNotMatch(await member.run('runs', 'export'), /hunter2/)
 })
 
 test('a refused correction stays in the editor, with the reason', async t => {
@@ -259,7 +278,7 @@ test('the task type of the queue survives Back, and does not stick to the menu',
   await page.getByRole('link', { name: 'Health' }).click()
   await page.getByRole('heading', { level: 1, name: 'Health' }).waitFor()
   await page.goBack()
-  await expectValue(page, 'Answer', 'A draft')
+  await expectValue(page, 'Remark', 'A draft')
   assert.equal(await page.getByLabel('Task type').inputValue(), 'filtered')
   await page.getByRole('link', { name: 'Review', exact: true }).click()
   await until('no filter', async () => (await page.getByLabel('Task type').inputValue()) === '')
