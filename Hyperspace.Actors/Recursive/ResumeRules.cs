@@ -9,6 +9,18 @@ namespace Hyperspace.Actors.Recursive;
 /// <summary>Decides whether a task is resumed, and with which request. Each attempt is a task whose ID is derived from the one before it.</summary>
 public static class ResumeRules
 {
+    /// <summary>The context of a table's session. Only its own command has its model, and knows the rows that have no task yet.</summary>
+    public const string TableContext = "hyperspace batch";
+
+    /// <summary>Returns the reason that the peer cannot continue a session's tasks by itself, or null.</summary>
+    public static Refusal? ValidateSession(SessionView session) =>
+        session.Context == TableContext
+            ? new(
+                ErrorCodes.InvalidParams,
+                "This session belongs to a table, and was not changed. Repeat its 'hyperspace batch' command, with any larger --budget."
+            )
+            : null;
+
     /// <summary>Returns the reason that a task cannot be resumed in a session, or null.</summary>
     public static Refusal? Validate(TaskView task, SessionView? session)
     {
@@ -52,12 +64,14 @@ public static class ResumeRules
     }
 
     /// <summary>Returns the command that resumes one of many tasks at once. It reserves nothing, because the session may not hold all their budgets.</summary>
-    public static TaskCommands.Run ResumeInBatch(TaskView earlier)
+    /// <param name="earlier">The task.</param>
+    /// <param name="budget">The budget of the remaining steps, or null for the unspent part of any budget of its own.</param>
+    public static TaskCommands.Run ResumeInBatch(TaskView earlier, Amount? budget = null)
     {
         var hasLimit = earlier.Request.HasOwnLimit || !earlier.Request.DrawsOnSession;
         var request = earlier.Request with
         {
-            Budget = hasLimit ? Subtract(earlier.Budget, earlier.Spent) : null,
+            Budget = budget ?? (hasLimit ? Subtract(earlier.Budget, earlier.Spent) : null),
             DrawsOnSession = true,
             HandlerSessionId = null,
         };

@@ -101,8 +101,19 @@ public sealed record RecursivePlan([MaxLength(1_048_576)] object Task, [MaxLengt
 /// <param name="Wait">Whether to wait until the task ends or has an open question.</param>
 /// <param name="WithInput">Whether to include the task's input in the result.</param>
 /// <param name="ProgressOnly">Whether to return a summary in "progress" instead of the steps, the failures and the output.</param>
+/// <param name="WithResumption">Whether to include the task's session and next attempt in "resumption". A scoped token cannot read them.</param>
 [Method("recursive.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false, bool WithInput = false, bool ProgressOnly = false) : IRequest<TaskResult>;
+public sealed record RecursiveGet(
+    [MaxLength(64)] string TaskId,
+    bool Wait = false,
+    bool WithInput = false,
+    bool ProgressOnly = false,
+    bool WithResumption = false
+) : IRequest<TaskResult>
+{
+    // A session's ID lets a caller spend its budget.
+    Allow? IRequest.Restriction => WithResumption ? Allow.Dashboard : null;
+}
 
 /// <summary>
 /// Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied
@@ -139,6 +150,10 @@ public sealed record RecursiveAnswer(
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
 /// <param name="HandlerSessionId">The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the new one.</param>
+/// <param name="SessionBudget">
+/// The new total budget of the session, which reopens as with state.resume. Its other tasks are not resumed. A scoped token calls state.resume instead.
+/// </param>
+/// <param name="Once">Whether to return the task's next attempt if it has one, even one that has failed. The call is then safe to repeat.</param>
 [Method("recursive.resume", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveResume(
     [MaxLength(64)] string TaskId,
@@ -146,11 +161,20 @@ public sealed record RecursiveResume(
     BudgetTerms? Budget = null,
     [Range(1, 604_800_000)] int? TimeoutMs = null,
     bool Wait = true,
-    [MaxLength(128)] string? HandlerSessionId = null
+    [MaxLength(128)] string? HandlerSessionId = null,
+    BudgetTerms? SessionBudget = null,
+    bool Once = false
 ) : IRequest<TaskResult>
 {
-    // The dashboard spends only what the task was already allowed.
-    Allow? IRequest.Restriction => Budget is null && SessionId is null ? null : Allow.Agent;
+    // The dashboard can give existing work more money, but cannot move it to another payer.
+    Allow? IRequest.Restriction =>
+        (SessionId, SessionBudget) switch
+        {
+            (null, null) => null,
+            (null, _) => Allow.Dashboard,
+            (_, null) => Allow.Agent,
+            _ => Allow.Owner,
+        };
 }
 
 /// <summary>Lists this peer's tasks, newest first.</summary>
@@ -170,7 +194,7 @@ public sealed record RecursiveList(
 
 /// <summary>Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task.</summary>
 /// <param name="TaskId">The task ID.</param>
-[Method("recursive.cancel", Allow.Agent, ResultText.HasOrigin), Repeatable]
+[Method("recursive.cancel", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
 /// <summary>
@@ -367,6 +391,7 @@ public sealed record TaskStep(
 /// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
 /// <param name="Progress">A summary of the steps. Present only if recursive.get was called with progressOnly.</param>
 /// <param name="Hint">The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate.</param>
+/// <param name="Resumption">The task's session and next attempt. Present only if recursive.get was called with withResumption.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -388,8 +413,15 @@ public sealed record TaskResult(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] StepCounts? Progress = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] Resumption? Resumption = null
 );
+
+/// <summary>The facts that decide how a task can be resumed.</summary>
+/// <param name="SessionId">The ID of the session that pays for the task, if any.</param>
+/// <param name="ResumedBy">The ID of the task that resumes this task, if any.</param>
+/// <param name="Obstacle">The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can.</param>
+public sealed record Resumption(string? SessionId, string? ResumedBy, string? Obstacle);
 
 /// <summary>A summary of a task's steps. A nested plan that has started counts as its own steps.</summary>
 /// <param name="Total">The number of steps known so far.</param>

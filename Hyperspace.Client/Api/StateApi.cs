@@ -70,14 +70,23 @@ public sealed record StateCancel([MaxLength(128)] string SessionId, int From = 0
 /// <summary>
 /// Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks. Returns once those tasks
 /// are stored, and state.get counts them as they finish. They draw on the session's budget, each within its own. A task with a denied approval stays
-/// failed, and a token resumes only its own tasks.
+/// failed, and a token resumes only its own tasks. The tasks of 'hyperspace batch' are resumed only by that command.
 /// </summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Budget">The new total budget. It cannot be lowered below the amount that is spent and reserved. Defaults to the current one.</param>
 /// <param name="Tasks">Whether to resume the failed and canceled tasks. If false, the call only reopens the session and sets its budget.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
-[Method("state.resume", Allow.Agent, ResultText.HasOrigin)]
-public sealed record StateResume([MaxLength(128)] string SessionId, BudgetTerms? Budget = null, bool Tasks = true, int From = 0) : IRequest<Session>;
+/// <param name="TaskBudget">The maximum cost of each task's remaining steps. Defaults to the unspent part of the task's own budget, if it has one.</param>
+/// <param name="StartedUntil">Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to repeat.</param>
+[Method("state.resume", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
+public sealed record StateResume(
+    [MaxLength(128)] string SessionId,
+    BudgetTerms? Budget = null,
+    bool Tasks = true,
+    int From = 0,
+    BudgetTerms? TaskBudget = null,
+    DateTimeOffset? StartedUntil = null
+) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
 /// <param name="SessionId">The session ID.</param>

@@ -79,14 +79,7 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
 
     private async Task<SessionView> ResumeAsync(Dto.StateResume request, CancellationToken ct)
     {
-        var session = await actors.GetSessionAsync(request.SessionId, ct);
-        var resume = new SessionCommands.Resume(session.Id, request.Budget?.ToLimit(session.Budget.Max.Currency.Code));
-        session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(resume, cancellationToken: ct);
-        if (request.Tasks)
-        {
-            await resumer.ResumeAllAsync(session, ct);
-        }
-
+        await resumer.ResumeSessionAsync(request, ct);
         return await actors.GetStepsAsync(request.SessionId, request.From, ct);
     }
 

@@ -361,6 +361,7 @@ internal sealed class TaskMethods(
 
         task = await RunningTaskCost.UpdateAsync(actors, task, cancellationToken);
         task = await resumer.UpdateEarlierCostAsync(task, cancellationToken);
+        var resumption = request.WithResumption ? await resumer.DescribeAsync(task, cancellationToken) : null;
         Dto.StepCounts? progress = null;
         if (request.ProgressOnly)
         {
@@ -370,7 +371,7 @@ internal sealed class TaskMethods(
         }
 
         var result = ToApi(task);
-        return result with { Progress = progress, Input = request.WithInput ? ParseJson(task.Request.Input) : null };
+        return result with { Progress = progress, Input = request.WithInput ? ParseJson(task.Request.Input) : null, Resumption = resumption };
     }
 
     private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)

@@ -1,5 +1,7 @@
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -21,24 +23,31 @@ internal sealed class TaskResumer(PeerActors actors)
     {
         var named = await actors.AskTasksAsync<TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
         var last = (await ListAttemptsAsync(named, cancellationToken))[^1];
-        if (last.Id != named.Id && !ResumeRules.IsUnfinished(last))
+        if (last.Id != named.Id && (request.Once || !ResumeRules.IsUnfinished(last)))
         {
             return last;
         }
 
         var payer = request.SessionId ?? last.Request.SessionId?.Value;
         var session = payer is null ? null : await actors.GetSessionAsync(payer, cancellationToken);
-        if (ResumeRules.Validate(last, session) is { } refusal)
+        var budget = request.Budget?.ToLimit(last.Budget.Currency.Code);
+        if (request.SessionBudget is { } total)
         {
-            throw JsonRpcException.FromRefusal(refusal);
+            var closed = session ?? throw JsonRpcException.BadParams($"Task {last.Id} has no session, so nothing was resumed. Omit 'sessionBudget'.");
+            ThrowIfRefused(ResumeRules.Validate(last, session: null) ?? ResumeRules.ValidateSession(closed));
+            session = await ReopenAsync(closed, total, cancellationToken);
         }
 
-        var run = ResumeRules.Resume(last, session, request.Budget?.ToLimit(last.Budget.Currency.Code));
+        ThrowIfRefused(ResumeRules.Validate(last, session));
+        var run = ResumeRules.Resume(last, session, budget);
         var changed = run.Request with
         {
             Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : run.Request.Timeout,
             HasDeadline = request.TimeoutMs is not null || run.Request.HasDeadline,
             HandlerSessionId = SessionId.FromNullable(request.HandlerSessionId),
+
+            // A reservation could take the whole budget from the session's other tasks.
+            DrawsOnSession = run.Request.DrawsOnSession || request.SessionBudget is not null,
 
             // A budget that a token chose stays within its limit. The owner lifts the limit only by naming a budget.
             TokenId = RequestScope.Caller.IsOwner && request.Budget is not null ? null : run.Request.TokenId,
@@ -54,9 +63,18 @@ internal sealed class TaskResumer(PeerActors actors)
         return run is null ? attempts[^1] : await StartAsync(run, cancellationToken);
     }
 
-    /// <summary>Resumes the caller's failed and canceled tasks in a session, oldest first. Returns once they are stored.</summary>
-    public async Task ResumeAllAsync(SessionView session, CancellationToken cancellationToken)
+    /// <summary>Reopens a session, and resumes the caller's failed and canceled tasks in it, oldest first. Returns once they are stored.</summary>
+    public async Task ResumeSessionAsync(Dto.StateResume request, CancellationToken cancellationToken)
     {
+        var session = await actors.GetSessionAsync(request.SessionId, cancellationToken);
+        var taskBudget = request.TaskBudget?.ToLimit(session.Budget.Max.Currency.Code);
+        ThrowIfRefused(request.Tasks ? ResumeRules.ValidateSession(session) : null);
+        session = await ReopenAsync(session, request.Budget, cancellationToken);
+        if (!request.Tasks)
+        {
+            return;
+        }
+
         List<TaskEntry> unfinished = [];
         foreach (var status in new[] { WorkStatus.Failed, WorkStatus.Canceled })
         {
@@ -64,6 +82,8 @@ internal sealed class TaskResumer(PeerActors actors)
             unfinished.AddRange((await actors.AskTasksAsync<TaskList>(list, PeerTasks.MaxWait, cancellationToken)).Tasks);
         }
 
+        // The API's times have whole milliseconds.
+        unfinished.RemoveAll(task => task.StartedAt.ToUnixTimeMilliseconds() > request.StartedUntil?.ToUnixTimeMilliseconds());
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentStarts, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(unfinished.OrderBy(task => task.StartedAt), options, ResumeOneAsync);
 
@@ -73,9 +93,16 @@ internal sealed class TaskResumer(PeerActors actors)
             var task = await TaskStepCounter.FindAsync(actors, listed.Id, stop);
             if (task is not null && IsCallers(task) && ResumeRules.Validate(task, session) is null)
             {
-                await StartAsync(ResumeRules.ResumeInBatch(task), stop);
+                await StartAsync(ResumeRules.ResumeInBatch(task, taskBudget), stop);
             }
         }
+    }
+
+    /// <summary>Returns a task's session and next attempt, and any reason that it cannot be resumed.</summary>
+    public async Task<Dto.Resumption> DescribeAsync(TaskView task, CancellationToken cancellationToken)
+    {
+        var next = await FindNextAttemptAsync(task, cancellationToken);
+        return new(task.Request.SessionId?.Value, next?.Id.Value, ResumeRules.Validate(task, session: null)?.Message);
     }
 
     /// <summary>Returns a task with the current cost of its earlier attempts, which a refund or a late payment can have changed since it began.</summary>
@@ -93,6 +120,23 @@ internal sealed class TaskResumer(PeerActors actors)
         return task with { Request = task.Request with { EarlierCost = earlier.TotalSpent } };
     }
 
+    private static void ThrowIfRefused(Refusal? refusal)
+    {
+        if (refusal is not null)
+        {
+            throw JsonRpcException.FromRefusal(refusal);
+        }
+    }
+
+    private Task<SessionView> ReopenAsync(SessionView session, Dto.BudgetTerms? total, CancellationToken cancellationToken)
+    {
+        var resume = new SessionCommands.Resume(session.Id, total?.ToLimit(session.Budget.Max.Currency.Code));
+        return actors.AskAsync<ActorKeys.Sessions, SessionView>(resume, cancellationToken: cancellationToken);
+    }
+
+    private async Task<TaskView?> FindNextAttemptAsync(TaskView task, CancellationToken cancellationToken) =>
+        ResumeRules.IsUnfinished(task) ? await TaskStepCounter.FindAsync(actors, TaskIds.GetSuccessor(task.Id), cancellationToken) : null;
+
     private bool IsCallers(TaskView task) => actors.Scope.TokenId is not { } token || token == task.Request.TokenId;
 
     private Task<TaskView> StartAsync(TaskCommands.Run run, CancellationToken cancellationToken) =>
@@ -101,10 +145,7 @@ internal sealed class TaskResumer(PeerActors actors)
     private async Task<List<TaskView>> ListAttemptsAsync(TaskView first, CancellationToken cancellationToken)
     {
         List<TaskView> attempts = [first];
-        while (
-            ResumeRules.IsUnfinished(attempts[^1])
-            && await TaskStepCounter.FindAsync(actors, TaskIds.GetSuccessor(attempts[^1].Id), cancellationToken) is { } next
-        )
+        while (await FindNextAttemptAsync(attempts[^1], cancellationToken) is { } next)
         {
             attempts.Add(next);
         }

@@ -76,6 +76,7 @@ internal static class InvokeCommands
                 .Shows(PrintSession),
             new ApiCommand<StateResume>("resume", "Reopen a session, and finish its failed and canceled tasks.")
                 .Option(r => r.Budget, help: "The new total budget, including the amount spent (default: the current budget).")
+                .Option(r => r.TaskBudget, help: "The maximum cost of each task's remaining steps (default: the rest of the task's own budget).")
                 .Option(r => r.From, help: FromHelp, initial: LastSteps)
                 .Runs(async (cli, r) => await cli.PrintAsync(await SessionResumer.RunAsync(cli, r), PrintSession)),
         };

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -8,21 +9,14 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>Runs <c>hyperspace session resume</c>.</summary>
 internal static class SessionResumer
 {
-    /// <summary>The context of a table's session. Only its own command has its model, and knows the rows that have no task yet.</summary>
-    public const string TableContext = "hyperspace batch";
+    /// <inheritdoc cref="ResumeRules.TableContext"/>
+    public const string TableContext = ResumeRules.TableContext;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Resumes a session, and shows progress until no task waits or runs. The exit code is 0 only if all its tasks have completed.</summary>
     public static async Task<Session> RunAsync(CommandContext cli, StateResume request)
     {
-        if ($"{(await cli.CallAsync(new StateGet(request.SessionId, From: -1, TaskText: false))).Context}" == TableContext)
-        {
-            throw CommandException.Usage(
-                "This session belongs to a table, and was not changed. Repeat its 'hyperspace batch' command, with any larger --budget."
-            );
-        }
-
         cli.OutcomeIfCanceled = $"The resumed tasks keep running. To stop them, run 'hyperspace session cancel {request.SessionId}'.";
         var session = await cli.CallAsync(request, "Resuming the tasks");
         var started = RealTime.Clock.GetTimestamp();

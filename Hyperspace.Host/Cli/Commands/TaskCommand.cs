@@ -68,6 +68,7 @@ internal static class TaskCommand
                 ),
             new ApiCommand<RecursiveResume>("resume", "Continue a failed or canceled task without repeating its completed steps.") { noWait, folder }
                 .With(r => r.Budget, r => r.SessionId)
+                .Option(r => r.SessionBudget, help: "Reopen the task's session with this total budget. Its other tasks are not resumed.")
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, such as 90s or 3d (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.")

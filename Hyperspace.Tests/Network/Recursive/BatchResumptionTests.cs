@@ -190,6 +190,67 @@ public sealed class BatchResumptionTests : MarketTest
         Assert.Equal(ErrorCodes.OperationDenied, await Network.Peers[peer].CallAsync(resume).ErrorCodeAsync());
     }
 
+    [Fact]
+    public async Task Task_with_a_session_budget_reopens_its_ended_session_and_resumes_no_other_task()
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1);
+        var failed = (await RunBatchAsync(Price, rows: 3)).First(task => task.Status == "failed").TaskId;
+        await Caller.CallAsync(new StateEnd(Session));
+
+        var resumed = await Caller.CallAsync(new RecursiveResume(failed, Budget: Price, SessionBudget: 2 * Price));
+
+        var session = await Caller.CallAsync(new StateGet(Session));
+        Assert.Equal(("completed", 2, 2 * Price, 1), (resumed.Status, worker.Tasks.Count, session.Budget.Max, session.Tasks.Failed));
+        Assert.Equal(new(Session, resumed.TaskId, null), (await Caller.CallAsync(new RecursiveGet(failed, WithResumption: true))).Resumption);
+    }
+
+    [Fact]
+    public async Task Repeated_resume_with_once_or_a_start_time_runs_a_failing_task_no_further()
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1, RejectAsync);
+        var once = new RecursiveResume((await RunBatchAsync(1, rows: 1))[0].TaskId, Once: true);
+
+        Assert.Equal((await Caller.CallAsync(once)).TaskId, (await Caller.CallAsync(once)).TaskId);
+        Assert.Equal(2, worker.Tasks.Count);
+
+        var all = new StateResume(Session, StartedUntil: (await Caller.CallAsync(new RecursiveList(Session)))[0].StartedAt);
+        for (var repeat = 0; repeat < 2; repeat++)
+        {
+            await Caller.CallAsync(all);
+            await WaitForTasksAsync();
+            Assert.Equal(3, worker.Tasks.Count);
+        }
+    }
+
+    [Fact]
+    public async Task Task_budget_replaces_own_budgets_that_were_too_small()
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1);
+        Session = (await Caller.CallAsync(new StateBegin(1))).Id;
+        await Task.WhenAll(Enumerable.Range(0, 2).Select(row => Caller.CallAsync(CreateRun(row) with { Budget = Price / 2 })));
+
+        await Caller.CallAsync(new StateResume(Session, TaskBudget: Price));
+        await WaitForTasksAsync();
+
+        await AssertAllCompletedAsync(rows: 2, 2 * Price);
+    }
+
+    [Fact]
+    public async Task Session_of_a_table_is_not_resumed_without_its_command()
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1, RejectAsync);
+        Session = (await Caller.CallAsync(new StateBegin(1, Context: "hyperspace batch"))).Id;
+        var failed = await Caller.CallAsync(CreateRun(0));
+
+        Assert.Equal(ErrorCodes.InvalidParams, await Caller.CallAsync(new StateResume(Session, 2)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.InvalidParams, await Caller.CallAsync(new RecursiveResume(failed.TaskId, SessionBudget: 2)).ErrorCodeAsync());
+        Assert.Equal(1, (await Caller.CallAsync(new StateGet(Session))).Budget.Max);
+    }
+
     private static List<string> GetIds(IEnumerable<TaskResult> tasks) => [.. tasks.Select(task => task.TaskId)];
 
     private Task<JsonNode?> WorkUnlessBrokenAsync(TaskAgent agent, JsonNode task) => _isBroken ? RejectAsync(agent, task) : WorkAsync(1);
