@@ -90,7 +90,7 @@ export function Peer(props: { id: string }) {
 
 const tones: Record<string, string> = {
   ok: 'good', active: 'good', completed: 'good', working: 'busy', starting: 'busy', degraded: 'warn', waiting: 'quiet', ended: 'quiet', canceled: 'quiet', down: 'bad', failed: 'bad',
-  idle: 'quiet', online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn', accepted: 'good', candidate: 'busy', held: 'warn', withheld: 'warn',
+  idle: 'quiet', online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn', accepted: 'good', candidate: 'busy', held: 'warn', 'needs attention': 'bad', withheld: 'warn',
 }
 
 export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of === 'input-required' ? 'input required' : props.of}</span>
@@ -120,7 +120,7 @@ export function Commands(props: { title: string; commands: string[]; onClose(): 
     <Dialog title={props.title} onClose={props.onClose}>
       <form method="dialog">
         <p>A browser cannot register tools or change who has access to your peer. Use a terminal:</p>
-        {props.commands.map(command => <pre key={command}><code>hyperspace {command}</code></pre>)}
+        {props.commands.map(command => <pre key={command} class="command"><code>hyperspace {command}</code></pre>)}
         <footer>
           <button class="primary">Done</button>
         </footer>
@@ -130,10 +130,14 @@ export function Commands(props: { title: string; commands: string[]; onClose(): 
 }
 
 /** A form that calls the peer. The submit button is disabled during the call, and the peer's error message is shown on failure. */
-export function Form(props: { action: string; danger?: boolean; submit(): Promise<unknown>; onDone(result: unknown): void; onCancel(): void; children: ComponentChildren }) {
+export function Form(props: { action: string; dismiss?: string | undefined; danger?: boolean; submit(): Promise<unknown>; onDone(result: unknown): void; onCancel(): void; children: ComponentChildren }) {
   const [state, setState] = useState<{ busy: boolean; error?: string }>({ busy: false })
+  // A second click can arrive before the render that disables the button.
+  const isSubmitting = useRef(false)
   const submit = async (event: Event) => {
     event.preventDefault()
+    if (isSubmitting.current) return
+    isSubmitting.current = true
     setState({ busy: true })
     let result: unknown
     try {
@@ -141,6 +145,8 @@ export function Form(props: { action: string; danger?: boolean; submit(): Promis
     } catch (error) {
       setState({ busy: false, error: (error as Error).message })
       return
+    } finally {
+      isSubmitting.current = false
     }
     setState({ busy: false })
     props.onDone(result)
@@ -148,14 +154,14 @@ export function Form(props: { action: string; danger?: boolean; submit(): Promis
   return (
     <form onSubmit={submit}>
       {props.children}
-      {state.error && (
-        <p class="error" role="alert">
-          {state.error}
-        </p>
-      )}
       <footer>
+        {state.error && (
+          <p class="error" role="alert">
+            {state.error}
+          </p>
+        )}
         <button type="button" onClick={props.onCancel}>
-          Cancel
+          {props.dismiss ?? 'Cancel'}
         </button>
         <button type="submit" class={props.danger ? 'danger' : 'primary'} disabled={state.busy}>
           {state.busy ? 'Submitting…' : props.action}
@@ -172,10 +178,10 @@ export interface DialogProps {
 }
 
 /** A dialog that states the consequence of an action and asks for confirmation. */
-export function Confirm(props: DialogProps & { title: string; action: string; danger?: boolean; subject?: ComponentChildren; submit(): Promise<unknown>; children: string }) {
+export function Confirm(props: DialogProps & { title: string; action: string; dismiss?: string; danger?: boolean; subject?: ComponentChildren; submit(): Promise<unknown>; children: string }) {
   return (
     <Dialog title={props.title} onClose={props.onClose}>
-      <Form action={props.action} danger={props.danger ?? false} submit={props.submit} onDone={props.onDone} onCancel={props.onClose}>
+      <Form action={props.action} dismiss={props.dismiss} danger={props.danger ?? false} submit={props.submit} onDone={props.onDone} onCancel={props.onClose}>
         {props.subject}
         <p>{props.children}</p>
       </Form>

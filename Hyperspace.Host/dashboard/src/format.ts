@@ -1,3 +1,5 @@
+import { stringifyJson } from './json'
+
 const amounts = new Intl.NumberFormat(undefined, { minimumFractionDigits: 2, maximumFractionDigits: 6 })
 const numbers = new Intl.NumberFormat()
 const compactNumbers = new Intl.NumberFormat(undefined, { notation: 'compact' })
@@ -7,7 +9,8 @@ const relative = new Intl.RelativeTimeFormat(undefined, { numeric: 'always', sty
 const oldDates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
 const days = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', timeZone: 'UTC' })
 
-export const amount = (value: number | string): string => amounts.format(Number(value))
+// The peer sends a very large amount as a string, which Intl formats without rounding.
+export const amount = (value: number | string): string => amounts.format(value as number)
 export const number = (value: number): string => numbers.format(value)
 export const compact = (value: number): string => compactNumbers.format(value)
 export const count = (value: number, noun: string): string => `${number(value)} ${noun}${value === 1 ? '' : 's'}`
@@ -51,6 +54,6 @@ export function duration(ms: number): string {
 /** Formats a value as JSON, on one line if it is short. Strings are returned unchanged. */
 export function pretty(value: unknown): string {
   if (typeof value === 'string') return value
-  const line = JSON.stringify(value)
-  return line.length < 80 ? line : JSON.stringify(value, null, 2)
+  const line = stringifyJson(value)
+  return line.length < 80 ? line : stringifyJson(value, 2)
 }

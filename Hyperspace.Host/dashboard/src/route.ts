@@ -20,3 +20,15 @@ export function useFilter(name: string, defaultValue = ''): [value: string, chan
   }
   return [url.value.searchParams.get(name) ?? defaultValue, change]
 }
+
+/** A filter with fixed values. The first is the default, and replaces an unknown value in the address. */
+export function useChoice<T extends string>(name: string, choices: readonly T[]): [value: T, change: (value: string) => void] {
+  const [value, change] = useFilter(name, choices[0])
+  return [choices.find(choice => choice === value) ?? choices[0]!, change]
+}
+
+/** A filter that is a count, such as the number of rows shown. */
+export function useCount(name: string, defaultValue: number): [value: number, change: (value: number) => void] {
+  const [value, change] = useFilter(name, String(defaultValue))
+  return [/^\d{1,6}$/.test(value) ? Number(value) : defaultValue, count => change(String(count))]
+}

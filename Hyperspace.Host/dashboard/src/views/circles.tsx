@@ -165,13 +165,13 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'review':
       return (
         <Confirm {...dialog} title={`Turn lesson review ${change.isOn ? 'on' : 'off'}?`} action={change.isOn ? 'Turn on' : 'Turn off'} submit={() => peer.circle.configure({ name: change.circle, reviewLessons: change.isOn })}>
-          {change.isOn ? 'A member’s new lesson reaches agents only after an admin approves it.' : 'New lessons reach the members’ agents immediately.'}
+          {change.isOn ? `At every member of ${change.circle}, another member’s new lessons and tools reach agents only after an admin approves them. You can turn this off again.` : `At every member of ${change.circle}, new lessons and tools reach agents without an admin’s approval. You can turn this on again.`}
         </Confirm>
       )
     case 'leave':
       return (
         <Confirm {...dialog} title={`Leave ${change.circle}?`} action="Leave" danger submit={() => peer.circle.leave({ name: change.circle })}>
-          The members keep the records that you have shared. To join again, you need a new ticket.
+          The other members’ runs, lessons and notes are erased from this peer, and your own become private here. The members keep the records that you have shared. To join again, you need a new ticket from an admin.
         </Confirm>
       )
     case 'promote':
@@ -181,7 +181,7 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'revoke':
       return (
         <Confirm {...dialog} title="Revoke the ticket?" action="Revoke" danger submit={() => peer.circle.revoke({ name: change.circle, ticketId: change.ticketId })}>
-          The ticket admits no further peers, and its guest readers lose access.
+          The ticket admits no further peers, and its guest readers lose access. Members who joined with it stay. This cannot be undone, but you can issue a new ticket.
         </Confirm>
       )
     case 'clear':
@@ -203,7 +203,7 @@ function RemoveDialog({ circle, member, ...props }: DialogProps & { circle: stri
     </Dialog>
   ) : (
     <Confirm {...props} title={`Remove ${member.displayName}?`} action="Remove" danger submit={async () => setChanged(await remove())} onDone={() => {}}>
-      The circle’s key is replaced. Removing a person’s last device also revokes all tickets. The peer keeps the records that it has already received.
+      {`${member.displayName} receives nothing more from ${circle}, and keeps the records that it already has. Every other member gets a new key. Removing a person’s last device also revokes all tickets. To return, the peer needs a new ticket.`}
     </Confirm>
   )
 }
@@ -215,7 +215,7 @@ function CreateDialog(props: DialogProps) {
     <Dialog key="created" title="Get a recovery key" onClose={props.onDone}>
       <form method="dialog">
         <p>The key restores the circle if its admins are lost. A browser cannot read it. Use a terminal:</p>
-        <pre><code>hyperspace circle replace-recovery-key {created.name}</code></pre>
+        <pre class="command"><code>hyperspace circle replace-recovery-key {created.name}</code></pre>
         <footer>
           <button class="primary">Done</button>
         </footer>
@@ -224,7 +224,7 @@ function CreateDialog(props: DialogProps) {
   ) : (
     <Dialog title="Create a circle" onClose={props.onClose}>
       <Form action="Create" submit={() => peer.circle.create({ name: name.trim() })} onDone={circle => setCreated(circle as Circle)} onCancel={props.onClose}>
-        <Field label="Name" hint="Lowercase letters, digits and hyphens. Only members see the name.">
+        <Field label="Name" hint="Lowercase letters, digits and hyphens. Only members see the name. If this is your first circle, your agents’ new runs and lessons are shared with its members.">
           {id => <input id={id} required autofocus autocomplete="off" value={name} onInput={e => setName(e.currentTarget.value)} />}
         </Field>
       </Form>

@@ -82,7 +82,7 @@ export function Health() {
                 <dd>{duration(i.uptimeSeconds * 1000)}</dd>
                 <dt>Memory</dt>
                 <dd>{number(Math.round(i.memoryBytes / mebibyte))} MiB</dd>
-                <dt>Known peers</dt>
+                <dt>Peers in the routing table</dt>
                 <dd>{number(i.dhtPeers)}</dd>
               </dl>
             )}

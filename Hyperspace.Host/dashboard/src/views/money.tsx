@@ -4,6 +4,7 @@ import { Avatar, Card, Empty, Money, Peer, QueryResult, Stats } from '../compone
 import { nameOf, useQuery } from '../data'
 import { amount, count, date, number, today } from '../format'
 import { peer } from '../peer'
+import { useCount, useFilter } from '../route'
 
 const prefix = 'peer:'
 const pollInterval = 5000
@@ -31,6 +32,8 @@ async function loadBooks() {
 type Books = Awaited<ReturnType<typeof loadBooks>>
 
 const sizeOf = (account: AccountBalance) => Math.abs(Number(account.balance))
+
+const isDebt = (account: AccountBalance) => sizeOf(account) > 0
 
 /** Returns one sum for each currency that has positive amounts, or null if none has. */
 function sum(amounts: [currency: string, amount: number][]) {
@@ -68,9 +71,9 @@ export function MoneyPanel() {
 }
 
 /** The debts and their history. Renders nothing before the first payment. */
-export function Ledger({ account }: { account: string | undefined }) {
+export function Ledger() {
   const { data, error } = useQuery(loadBooks, 0, pollInterval)
-  const [shown, setShown] = useState(pageSize)
+  const [shown, setShown] = useCount('debts', pageSize)
   if (!data || data.isEmpty) return error && <p class="banner">{error}</p>
   const accounts = [...new Set([...data.balances.map(balance => balance.account), ...(data.income.length > 0 ? ['income'] : [])])]
   return (
@@ -78,15 +81,15 @@ export function Ledger({ account }: { account: string | undefined }) {
       <Card title="Who owes what">
         <Stats of={getFigures(data)} />
         <Debts of={data.balances.slice(0, shown)} />
-        {data.balances.length > shown && <button class="more" onClick={() => setShown(shown + pageSize)}>Show more</button>}
+        {data.balances.filter(isDebt).length > shown && <button class="more" onClick={() => setShown(shown + pageSize)}>Show more</button>}
       </Card>
-      {accounts[0] && <History accounts={accounts} chosen={account} />}
+      {accounts[0] && <History accounts={accounts} />}
     </>
   )
 }
 
 function Debts({ of: balances }: { of: AccountBalance[] }) {
-  const debts = balances.filter(account => sizeOf(account) > 0)
+  const debts = balances.filter(isDebt)
   if (debts.length === 0) return <Empty title="Nothing is owed" />
   return (
     <ul class="rows debts">
@@ -96,7 +99,7 @@ function Debts({ of: balances }: { of: AccountBalance[] }) {
         return (
           <li key={`${id} ${debt.currency}`}>
             <Avatar id={id} />
-            <a class="title" href={`#/wallet/${encodeURIComponent(debt.account)}`}>{isOwed ? <><Peer id={id} /> owes you</> : <>You owe <Peer id={id} /></>}</a>
+            <a class="title" href={`#/wallet?account=${encodeURIComponent(debt.account)}`}>{isOwed ? <><Peer id={id} /> owes you</> : <>You owe <Peer id={id} /></>}</a>
             <span class="track" aria-hidden="true"><i class={isOwed ? 'good' : ''} style={{ width: `${(100 * sizeOf(debt)) / sizeOf(debts[0]!)}%` }} /></span>
             <Money of={sizeOf(debt)} currency={debt.currency} sign={isOwed ? '+' : '−'} class={isOwed ? 'in' : ''} />
           </li>
@@ -109,10 +112,14 @@ function Debts({ of: balances }: { of: AccountBalance[] }) {
 // The ledger books income as a credit, which is negative.
 const getSign = (account: string) => (account === 'income' ? -1 : 1)
 
-function getNoun({ kind, account, amount }: StatementLine): string {
+function getNoun({ kind, account, amount, memo }: StatementLine): string {
   const isGain = getSign(account) * Number(amount) > 0
-  const nouns: Record<string, string> = { earned: isGain ? 'sale' : 'refund', paid: isGain ? 'refund' : 'purchase', settled: 'settlement' }
-  return nouns[kind] ?? 'payment'
+  if (account === 'income' || kind === 'earned') {
+    if (isGain) return 'sale'
+    return memo.startsWith('lost:') ? 'lost payment' : 'refund'
+  }
+  const nouns: Record<string, string> = { paid: isGain ? 'refund' : 'purchase', settled: 'settlement', funded: 'escrow transfer', charged: 'x402 transaction' }
+  return nouns[kind] ?? 'transaction'
 }
 
 /** Sums the lines of each minute, because a job makes hundreds. Returns the newest first. */
@@ -127,16 +134,17 @@ function summarize(lines: StatementLine[]) {
   return [...groups.values()]
 }
 
-function History({ accounts, chosen }: { accounts: string[]; chosen: string | undefined }) {
+function History({ accounts }: { accounts: string[] }) {
   // The largest debt can change while a person reads its history.
   const [first] = useState(accounts[0]!)
-  const account = chosen || first
+  const [chosen, choose] = useFilter('account')
+  const account = accounts.includes(chosen) ? chosen : first
   const statement = useQuery(() => peer.ledger.statement({ account, latest: true, limit: maxLines }), account, pollInterval)
-  const [shown, setShown] = useState(pageSize)
+  const [shown, setShown] = useCount('entries', pageSize)
   const sign = getSign(account)
   const signed = (value: number, currency: string) => <Money of={Math.abs(value)} currency={currency} sign={value < 0 ? '−' : '+'} class={value > 0 ? 'in' : ''} />
   const choice = (
-    <select aria-label="Account" value={account} onChange={e => (location.hash = `#/wallet/${encodeURIComponent(e.currentTarget.value)}`)}>
+    <select aria-label="Account" value={account} onChange={e => choose(e.currentTarget.value)}>
       {accounts.map(name => <option key={name} value={name}>{name === 'income' ? 'All income' : `With ${nameOf(name.slice(prefix.length))}`}</option>)}
     </select>
   )

@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../../sdk/typescript/src/api'
 import { callsPerMinute, events, nameOf, names, refreshNames, useQuery } from '../data'
 import { count, duration, number, time, toolName } from '../format'
@@ -6,6 +6,7 @@ import { Mesh, getRating } from '../mesh'
 import { Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
 import { saveNickname } from '../nicknames'
 import { listen, peer } from '../peer'
+import { useCount, useFilter } from '../route'
 import { NoPeers } from './peers'
 
 const maxVisiblePeers = 25
@@ -15,7 +16,7 @@ const getPath = (peer: Neighbour) => (peer.path === 'lan' ? 'LAN' : peer.limited
 
 export function Network() {
   const neighbours = useQuery(() => peer.node.neighbours(), 0, 5000)
-  const [selected, select] = useState<string>()
+  const [selected, select] = useFilter('peer')
   const peers = neighbours.data ?? []
   return (
     <>
@@ -41,8 +42,8 @@ const Legend = () => (
 
 interface PeerSelectionProps {
   peers: Neighbour[]
-  selected: string | undefined
-  select(peerId: string | undefined): void
+  selected: string
+  select(peerId: string): void
 }
 
 function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
@@ -58,7 +59,7 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
     }
   }, [])
   useEffect(() => mesh.current!.show(peers), [peers, names.value])
-  useEffect(() => mesh.current!.select(selected), [selected])
+  useEffect(() => mesh.current!.select(selected || undefined), [selected])
   const peerAt = (event: MouseEvent) => mesh.current!.at(event.offsetX, event.offsetY)
   return (
     <figure>
@@ -68,7 +69,7 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
         aria-label={`Network graph of this peer and ${peers.length} connected peers. Closer peers have lower latency. The table below lists the same data.`}
         onPointerMove={event => setHovered(peerAt(event))}
         onPointerLeave={() => setHovered(undefined)}
-        onClick={event => select(peerAt(event)?.peerId)}
+        onClick={event => select(peerAt(event)?.peerId ?? '')}
       />
       <figcaption>
         {hovered ? (
@@ -76,7 +77,7 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
             <Peer id={hovered.peerId} /> {getPath(hovered)} · {hovered.latencyMs === null ? 'latency unknown' : `latency ${duration(hovered.latencyMs)}`} · {getRating(hovered)}
           </>
         ) : (
-          'Peers closer to the center have lower latency. Moving dots are paid calls.'
+          'Peers closer to the center have lower latency. Moving dots are calls.'
         )}
       </figcaption>
     </figure>
@@ -123,20 +124,16 @@ function Event({ of: event }: { of: PeerEvent }) {
 }
 
 function Peers({ peers, selected, select }: PeerSelectionProps) {
-  const [all, showAll] = useState(false)
-  const [query, setQuery] = useState('')
+  const [shown, setShown] = useCount('shown', maxVisiblePeers)
+  const [query, setQuery] = useFilter('query')
   const [named, setNamed] = useState<string>()
-  const found = useMemo(
-    () =>
-      peers
-        .filter(p => query === '' || `${p.peerId} ${names.value[p.peerId] ?? ''}`.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
-        .sort((a, b) => Number(b.peerId === selected) - Number(a.peerId === selected) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1)),
-    [peers, query, selected],
-  )
+  const found = peers
+    .filter(p => query === '' || `${p.peerId} ${names.value[p.peerId] ?? ''}`.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
+    .sort((a, b) => Number(b.peerId === selected) - Number(a.peerId === selected) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1))
   return (
     <Card
       title="Peers"
-      note={peers.length > maxVisiblePeers && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => setQuery(e.currentTarget.value)} />}
+      note={(peers.length > maxVisiblePeers || query !== '') && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => setQuery(e.currentTarget.value)} />}
     >
       <div class="scroll" tabIndex={0} role="region" aria-label="Peers">
         <table class="stack">
@@ -152,10 +149,10 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
             </tr>
           </thead>
           <tbody>
-            {found.slice(0, all ? found.length : maxVisiblePeers).map(p => (
+            {found.slice(0, shown).map(p => (
               <tr key={p.peerId} class={p.peerId === selected ? 'selected' : ''}>
                 <td>
-                  <button class="plain" aria-pressed={p.peerId === selected} onClick={() => select(p.peerId === selected ? undefined : p.peerId)}>
+                  <button class="plain" aria-pressed={p.peerId === selected} onClick={() => select(p.peerId === selected ? '' : p.peerId)}>
                     <Peer id={p.peerId} />
                   </button>
                 </td>
@@ -176,8 +173,8 @@ function Peers({ peers, selected, select }: PeerSelectionProps) {
         </table>
       </div>
       {named && <Rename id={named} onClose={() => setNamed(undefined)} />}
-      {found.length > maxVisiblePeers && !all && (
-        <button class="more" onClick={() => showAll(true)}>
+      {found.length > shown && (
+        <button class="more" onClick={() => setShown(found.length)}>
           Show all {number(found.length)}
         </button>
       )}
@@ -190,7 +187,7 @@ function Rename({ id, onClose }: { id: string; onClose(): void }) {
   return (
     <Dialog title={`Rename ${nameOf(id)}`} onClose={onClose}>
       <Form action="Save" submit={async () => saveNickname(id, name)} onDone={() => (refreshNames(), onClose())} onCancel={onClose}>
-        <Field label="Nickname" hint="Only this browser shows it. It grants the peer nothing.">
+        <Field label="Nickname" hint="Only this browser shows it, and it grants the peer nothing. To remove it, save an empty field.">
           {field => <input id={field} maxLength={32} autofocus value={name} onInput={e => setName(e.currentTarget.value)} />}
         </Field>
       </Form>

@@ -1,9 +1,9 @@
-import { useState } from 'preact/hooks'
 import type { SharedItem, SharedListParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, Peer, QueryResult, When } from '../components'
 import { useQuery } from '../data'
 import { date, number } from '../format'
 import { peer } from '../peer'
+import { useChoice, useCount, useFilter } from '../route'
 
 type Kind = NonNullable<SharedListParams['kind']>
 
@@ -16,19 +16,26 @@ const kinds: Record<Kind, string> = {
 const pageSize = 100
 
 export function Shared() {
-  const [filter, setFilter] = useState<{ query: string; kind: Kind | ''; to: string; offset: number }>({ query: '', kind: '', to: '', offset: 0 })
-  const change = (changed: Partial<typeof filter>) => setFilter({ ...filter, offset: 0, ...changed })
+  const [query, setQuery] = useFilter('query')
+  const [kind, setKind] = useChoice('kind', ['', ...Object.keys(kinds)] as (Kind | '')[])
+  const [to, setTo] = useFilter('to')
+  const [offset, setOffset] = useCount('offset', 0)
+  const filter = { query, kind, to, offset }
+  function change(set: (value: string) => void, value: string) {
+    set(value)
+    setOffset(0)
+  }
   const circles = useQuery(() => peer.circle.list())
   const items = useQuery(() => peer.shared.list({ ...filter, kind: filter.kind || null, to: filter.to || null, limit: pageSize }), JSON.stringify(filter), 5000)
   return (
     <Card title="Data that has left this peer">
       <div class="search" role="search">
-        <input type="search" aria-label="Search shared data" placeholder="Search" maxLength={256} value={filter.query} onInput={e => change({ query: e.currentTarget.value })} />
-        <select aria-label="Kind" value={filter.kind} onChange={e => change({ kind: e.currentTarget.value as Kind })}>
+        <input type="search" aria-label="Search shared data" placeholder="Search" maxLength={256} value={filter.query} onInput={e => change(setQuery, e.currentTarget.value)} />
+        <select aria-label="Kind" value={filter.kind} onChange={e => change(setKind, e.currentTarget.value)}>
           <option value="">All but routine traffic</option>
           {Object.entries(kinds).map(([kind, title]) => <option key={kind} value={kind}>{title}</option>)}
         </select>
-        <select aria-label="Recipient" value={filter.to} onChange={e => change({ to: e.currentTarget.value })}>
+        <select aria-label="Recipient" value={filter.to} onChange={e => change(setTo, e.currentTarget.value)}>
           <option value="">All recipients</option>
           <option value="public">The public</option>
           {circles.data?.map(({ name }) => <option key={name} value={name}>Circle {name}</option>)}
@@ -71,8 +78,8 @@ export function Shared() {
           )
         }
       </QueryResult>
-      {filter.offset > 0 && <button class="more" onClick={() => change({ offset: filter.offset - pageSize })}>Newer</button>}{' '}
-      {items.data?.length === pageSize && <button class="more" onClick={() => change({ offset: filter.offset + pageSize })}>Older</button>}
+      {filter.offset > 0 && <button class="more" onClick={() => setOffset(Math.max(0, offset - pageSize))}>Newer</button>}{' '}
+      {items.data?.length === pageSize && <button class="more" onClick={() => setOffset(offset + pageSize)}>Older</button>}
     </Card>
   )
 }

@@ -1,9 +1,10 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Income, IncomingCall, Tool } from '../../../../sdk/typescript/src/api'
 import { type Query, useQuery } from '../data'
 import { count, number } from '../format'
 import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer, When } from '../components'
 import { peer } from '../peer'
+import { useFilter } from '../route'
 import { Models } from './models'
 
 type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
@@ -99,8 +100,9 @@ const PriceCell = ({ tool }: { tool: Tool }) => (
 
 /** The tools of circle members, or the results of a search of the network. */
 function NetworkTools() {
-  const [text, setText] = useState('')
-  const [query, setQuery] = useState('')
+  const [query, setQuery] = useFilter('query')
+  const [text, setText] = useState(query)
+  useEffect(() => setText(query), [query])
   const search = async () => (await peer.tool.discover({ query, limit: maxFoundTools })) as Tool[]
   const listMembers = async () => (await peer.tool.list({ includeCircles: true })).filter(tool => tool.trust === 'circle')
   const tools = useQuery(query ? search : listMembers, query, query ? 0 : 5000)
@@ -163,7 +165,7 @@ function Price({ tool, onClose, onDone }: ToolDialogProps) {
   return (
     <Dialog title={`Price of ${tool.name}`} onClose={onClose}>
       <Form action="Change price" submit={() => peer.tool.price({ name: tool.name, price })} onDone={onDone} onCancel={onClose}>
-        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="Enter 0 for a free tool. Callers who approved the old price are asked to approve the new one.">
+        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="Enter 0 for a free tool. The price applies to all callers from their next call, and you can change it again. After a rise, a caller’s call fails unpaid until it approves the new price.">
           {id => <input id={id} inputMode="decimal" required autofocus value={price} onInput={e => setPrice(e.currentTarget.value)} />}
         </Field>
       </Form>
@@ -175,7 +177,7 @@ function Remove({ tool, onClose, onDone }: ToolDialogProps) {
   return (
     <Dialog title={`Remove ${tool.name}?`} onClose={onClose}>
       <Form action="Remove tool" danger submit={() => peer.tool.unregister({ name: tool.name })} onDone={onDone} onCancel={onClose}>
-        <p>Other peers will no longer be able to discover or call this tool. You keep its earnings.</p>
+        <p>No peer or agent can discover or call this tool any more. You keep its earnings. The dashboard cannot undo this: offer the tool again from a terminal or its program.</p>
       </Form>
     </Dialog>
   )

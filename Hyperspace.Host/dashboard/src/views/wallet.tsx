@@ -1,9 +1,9 @@
-import { useState } from 'preact/hooks'
-import type { WalletChain } from '../../../../sdk/typescript/src/api'
+import type { Income, WalletChain } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Money, Peer, QueryResult } from '../components'
 import { useQuery } from '../data'
 import { amount, day, number } from '../format'
 import { peer } from '../peer'
+import { useChoice } from '../route'
 import { Ledger } from './money'
 
 // Each query sends requests to every chain's node, and public nodes limit the request rate.
@@ -11,7 +11,7 @@ const refreshInterval = 120_000
 const days = 14
 const msPerDay = 86_400_000
 
-export function Wallet({ rest: [account] }: { rest: string[] }) {
+export function Wallet() {
   const hasEarned = !!useQuery(() => peer.ledger.income({ limit: 1 }), 0, 5000).data?.length
   const hasSpent = !!useQuery(() => peer.ledger.income({ spending: true, limit: 1 }), 0, 10_000).data?.length
   const wallet = useQuery(() => peer.wallet.get(), 0, refreshInterval)
@@ -29,7 +29,7 @@ export function Wallet({ rest: [account] }: { rest: string[] }) {
           </ul>
         </Card>
       )}
-      <Ledger account={account} />
+      <Ledger />
       {hasEarned && (
         <div class="columns">
           <DailyEarnings />
@@ -99,36 +99,42 @@ function DailyEarnings() {
     <Card title="Daily earnings" note={<small class="muted">last {days} days</small>}>
       <QueryResult of={income}>
         {sums => {
-          const currency = sums[0]?.currency
-          const byDay = new Map(sums.filter(s => s.currency === currency).map(s => [s.name, Number(s.amount)]))
-          const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * msPerDay).toISOString().slice(0, 10))
-          const max = Math.max(...byDay.values(), 0)
-          return max === 0 ? (
-            <Empty title="No earnings yet">Daily earnings appear here after your first sale.</Empty>
-          ) : (
-            <ol class="days">
-              {bars.map((name, i) => {
-                const earned = byDay.get(name) ?? 0
-                return (
-                  <li key={name} title={`${day(name)}: ${amount(earned)} ${currency}`}>
-                    <span class="sr-only">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
-                    <i style={{ height: `${(100 * earned) / max}%` }} />
-                    {(i % 4 === 1 || i === days - 1) && <small aria-hidden="true">{day(name)}</small>}
-                  </li>
-                )
-              })}
-            </ol>
-          )
+          const currencies = [...new Set(sums.filter(sum => Number(sum.amount) > 0).map(sum => sum.currency))]
+          if (currencies.length === 0) return <Empty title={`No earnings in the last ${days} days`} />
+          return currencies.map(currency => <Days key={currency} since={since} currency={currency} sums={sums.filter(sum => sum.currency === currency)} />)
         }}
       </QueryResult>
     </Card>
   )
 }
 
+function Days({ since, currency, sums }: { since: string; currency: string; sums: Income[] }) {
+  const byDay = new Map(sums.map(sum => [sum.name, Number(sum.amount)]))
+  const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * msPerDay).toISOString().slice(0, 10))
+  const max = Math.max(...byDay.values())
+  return (
+    <>
+      <p><Money of={[...byDay.values()].reduce((total, earned) => total + earned)} currency={currency} /> <span class="muted">in total, net of refunds</span></p>
+      <ol class="days">
+        {bars.map((name, i) => {
+          const earned = byDay.get(name) ?? 0
+          return (
+            <li key={name} title={`${day(name)}: ${amount(earned)} ${currency}`}>
+              <span class="sr-only">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
+              <i style={{ height: `${(100 * Math.max(0, earned)) / max}%` }} />
+              {(i % 4 === 1 || i === days - 1) && <small aria-hidden="true">{day(name)}</small>}
+            </li>
+          )
+        })}
+      </ol>
+    </>
+  )
+}
+
 function Buyers() {
   const income = useQuery(() => peer.ledger.income({ by: 'buyer', limit: 8 }), 0, 10_000)
   return (
-    <Card title="Top customers">
+    <Card title="Top customers" note={<small class="muted">all time, net of refunds</small>}>
       <QueryResult of={income}>
         {buyers =>
           buyers.length === 0 ? (
@@ -138,7 +144,7 @@ function Buyers() {
               <thead>
                 <tr>
                   <th>Peer</th>
-                  <th class="number">Calls</th>
+                  <th class="number">Paid calls</th>
                   <th class="number">Earned</th>
                 </tr>
               </thead>
@@ -173,33 +179,33 @@ function getMonth(back: number) {
 }
 
 function Spending() {
-  const [by, setBy] = useState<keyof typeof groups>('tool')
-  const [back, setBack] = useState(0)
-  const spending = useQuery(() => peer.ledger.income({ spending: true, by, limit: maxGroups, ...getMonth(back) }), `${by} ${back}`, 10_000)
+  const [by, setBy] = useChoice('by', Object.keys(groups) as (keyof typeof groups)[])
+  const [month, setMonth] = useChoice('month', ['this', 'last'])
+  const spending = useQuery(() => peer.ledger.income({ spending: true, by, limit: maxGroups, ...getMonth(month === 'last' ? 1 : 0) }), `${by} ${month}`, 10_000)
   const choices = (
-    <span>
-      <select aria-label="Group" value={by} onChange={e => setBy(e.currentTarget.value as typeof by)}>
+    <div class="choices">
+      <select aria-label="Group" value={by} onChange={e => setBy(e.currentTarget.value)}>
         {Object.keys(groups).map(name => <option key={name} value={name}>By {name}</option>)}
-      </select>{' '}
-      <select aria-label="Period" value={back} onChange={e => setBack(Number(e.currentTarget.value))}>
-        <option value={0}>This month</option>
-        <option value={1}>Last month</option>
       </select>
-    </span>
+      <select aria-label="Period" value={month} onChange={e => setMonth(e.currentTarget.value)}>
+        <option value="this">This month</option>
+        <option value="last">Last month</option>
+      </select>
+    </div>
   )
   return (
     <Card title="Top spending" note={choices}>
       <QueryResult of={spending}>
         {sums =>
           sums.length === 0 ? (
-            <Empty title="No spending in this month" />
+            <Empty title={`No spending ${month} month`} />
           ) : (
             <div class="scroll" tabIndex={0} role="region" aria-label="Spending">
-              <table>
+              <table class="stack">
                 <thead>
                   <tr>
                     <th>{groups[by]}</th>
-                    <th class="number">Calls</th>
+                    <th class="number">Paid calls</th>
                     <th class="number">Spent, net of refunds</th>
                   </tr>
                 </thead>
@@ -207,8 +213,8 @@ function Spending() {
                   {sums.map(sum => (
                     <tr key={`${sum.name} ${sum.currency}`}>
                       <td>{by === 'seller' && sum.name ? <Peer id={sum.name} /> : (sum.name ?? 'Other')}</td>
-                      <td class="number">{number(sum.calls)}</td>
-                      <td class="number">
+                      <td class="number" data-name="Paid calls">{number(sum.calls)}</td>
+                      <td class="number" data-name="Spent">
                         <Money of={sum.amount} currency={sum.currency} />
                       </td>
                     </tr>

@@ -1,17 +1,14 @@
-import type { ListedTask, StepCounts, Tool, ToolLoad } from '../../../../sdk/typescript/src/api'
+import type { ListedTask, Tool, ToolLoad } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Money, QueryResult, Status } from '../components'
-import { useQuery } from '../data'
-import { count, duration, number, toolName } from '../format'
+import { type Query, useQuery } from '../data'
+import { count, number, toolName } from '../format'
 import { peer } from '../peer'
-import { type Batch, BatchProgress, ProgressBar, isBatch, nameOfBatch, statusOfBatch, useJobs } from './batches'
-import { fileName, isFile } from './files'
+import { type Batch, BatchProgress, type Job, Progress, isBatch, nameOfBatch, statusOfBatch } from './batches'
+import { lengthOf, spanOf, statusOfTask, useProgress, useTitle } from './task/queries'
 
 const maxRows = 6
 const maxDrawnSlots = 16
 const pollInterval = 2000
-
-export const useProgress = (taskId: string) =>
-  useQuery(() => peer.recursive.get({ taskId, progressOnly: true }), taskId, pollInterval, task => Boolean(task.endedAt)).data
 
 /** This peer's tools that have slots, busiest first. */
 export function useLoads(): (Tool & { load: ToolLoad })[] {
@@ -19,17 +16,7 @@ export function useLoads(): (Tool & { load: ToolLoad })[] {
   return tools.flatMap(tool => (tool.load ? { ...tool, load: tool.load } : [])).sort((a, b) => b.load.busy - a.load.busy || (b.load.completed ?? 0) - (a.load.completed ?? 0))
 }
 
-/** Returns a request as one line. Structured input is shown by its text fields, which usually hold the question. */
-export function describe(input: unknown): string {
-  const texts = (value: unknown): string[] => {
-    if (isFile(value)) return [fileName(value)]
-    return typeof value === 'string' ? [value] : typeof value === 'object' ? Object.values(value ?? {}).flatMap(texts) : []
-  }
-  return (texts(input).join(' · ') || JSON.stringify(input ?? null)).slice(0, 300)
-}
-
-export function WorkPanel() {
-  const jobs = useJobs()
+export function WorkPanel({ jobs }: { jobs: Query<Job[]> }) {
   const loads = useLoads()
   return (
     <Card title="Work" note={<a href="#/tasks">All tasks</a>}>
@@ -63,24 +50,17 @@ function BatchRow({ of: batch }: { of: Batch }) {
 }
 
 function TaskRow({ of: { taskId, taskType, startedAt, endedAt, status } }: { of: ListedTask }) {
-  // The input can be large, so it is not polled.
-  const title = useQuery(async () => describe((await peer.recursive.get({ taskId, progressOnly: true, withInput: true })).input), taskId).data
-  const steps = useProgress(taskId)?.progress
-  const length = duration((endedAt ? Date.parse(endedAt) : Date.now()) - Date.parse(startedAt))
+  const title = useTitle(taskId)
+  const steps = useProgress(taskId)
+  const length = lengthOf(spanOf(startedAt, endedAt))
   return (
     <li>
       <a class="title" href={`#/tasks/${taskId}`}>{title ?? taskType ?? taskId}</a>
-      <small class="muted">{endedAt && steps && steps.total > 1 ? `${count(steps.total, 'step')} in ${length}` : length}</small>
-      <Status of={status} />
-      {!endedAt && steps && <Progress of={steps} isRunning />}
+      <small class="muted">{status === 'completed' && steps && steps.total > 1 ? `${count(steps.total, 'step')} in ${length}` : length}</small>
+      <Status of={statusOfTask(status, steps)} />
+      {steps && (!endedAt || (status !== 'completed' && steps.total > 1)) && <Progress of={steps} isRunning={!endedAt} />}
     </li>
   )
-}
-
-/** The steps of a task and its nested plans, by their status. */
-export function Progress({ of: { total, completed, failed, running, message }, isRunning }: { of: StepCounts; isRunning: boolean }) {
-  const others = { running, [isRunning ? 'waiting' : 'not run']: total - completed - failed - running, failed }
-  return <ProgressBar noun="step" total={total} completed={completed} others={others} title={message} />
 }
 
 export function Slots({ name, load: { busy, slots, waiting, completed = 0, failed = 0 } }: { name: string; load: ToolLoad }) {
