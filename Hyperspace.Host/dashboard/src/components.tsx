@@ -119,7 +119,7 @@ export function Commands(props: { title: string; commands: string[]; onClose(): 
   return (
     <Dialog title={props.title} onClose={props.onClose}>
       <form method="dialog">
-        <p>A browser cannot register tools or change who has access to your peer. Use a terminal:</p>
+        <p>A browser cannot register tools, give access to your peer or change whom it trusts. Use a terminal:</p>
         {props.commands.map(command => <pre key={command} class="command"><code>hyperspace {command}</code></pre>)}
         <footer>
           <button class="primary">Done</button>

@@ -7,7 +7,10 @@ import { peer } from '../peer'
 const decimals = 6
 
 /** Returns an amount as a person would type it, without the error of binary fractions. */
-export const toTyped = (value: number): string => Math.max(0, value).toFixed(decimals).replace(/0{1,4}$/, '')
+export const toTyped = (value: number): string =>
+  Math.max(0, value)
+    .toFixed(decimals)
+    .replace(/0{1,4}$/, '')
 
 /** Returns a typed amount, or undefined if the text is not an amount. */
 export const parseAmount = (text: string): number | undefined => (/^\d*\.?\d+$/.test(text.trim()) ? Number(text) : undefined)
@@ -24,7 +27,17 @@ export function AmountField({ label, hint, value, isOptional = false, onChange }
   return (
     <Field label={label} hint={hint}>
       {id => (
-        <input id={id} inputMode="decimal" autocomplete="off" pattern="\s*\d*\.?\d+\s*" title="An amount, such as 0.50" required={!isOptional} autofocus={!isOptional} value={value} onInput={e => onChange(e.currentTarget.value)} />
+        <input
+          id={id}
+          inputMode="decimal"
+          autocomplete="off"
+          pattern="\s*\d*\.?\d+\s*"
+          title="An amount, such as 0.50"
+          required={!isOptional}
+          autofocus={!isOptional}
+          value={value}
+          onInput={e => onChange(e.currentTarget.value)}
+        />
       )}
     </Field>
   )
@@ -38,7 +51,12 @@ export function DailyLimit({ cost }: { cost: number }): VNode | null {
   return (
     <p class={cost > left ? 'warn' : 'muted'}>
       The daily limit applies too: {amount(left)} of {amount(usage.dailyLimit)} USDC is left today.
-      {cost > left && <> Work beyond it fails unpaid. Resume it after midnight UTC, or restart the peer with a higher <code>--daily-limit</code>.</>}
+      {cost > left && (
+        <>
+          {' '}
+          Work beyond it fails unpaid. Resume it after midnight UTC, or restart the peer with a higher <code>--daily-limit</code>.
+        </>
+      )}
     </p>
   )
 }

@@ -122,12 +122,12 @@ function Members({ circle, members, tickets, setChange }: { circle: Circle; memb
             <tbody>
               {members.map(member => (
                 <tr key={member.peerId}>
-                  <td><b>{member.displayName}</b>{member.person !== member.displayName && <span class="muted"> linked to {member.person}</span>}</td>
-                  <td data-name="Role">{member.role}{member.expiresAt && <>, guest until <When at={member.expiresAt} /></>}</td>
+                  <td class="long"><b>{member.displayName}</b>{member.person !== member.displayName && <span class="muted"> linked to {member.person}</span>}</td>
+                  <td data-name="Role">{member.role}{member.expiresAt && <>, guest, expires <When at={member.expiresAt} /></>}</td>
                   <td data-name="Status"><Status of={member.status} /></td>
                   <td data-name="Last sync">{member.lastSync ? <When at={member.lastSync} /> : '–'}</td>
                   <td data-name="Version">{member.version}</td>
-                  <td class="muted"><code>{member.peerId}</code></td>
+                  <td class="muted long"><code>{member.peerId}</code></td>
                   <td class="actions">
                     {isAdmin && member.role !== 'admin' && !member.expiresAt && (
                       <button aria-label={`Promote ${member.displayName}`} onClick={() => setChange({ kind: 'promote', circle: circle.name, member })}>Promote</button>
@@ -144,7 +144,7 @@ function Members({ circle, members, tickets, setChange }: { circle: Circle; memb
       )}
       {tickets.map(ticket => (
         <p key={ticket.id}>
-          Ticket <code>{ticket.id}</code> from {ticket.issuedBy} admits {ticket.reusable ? `${ticket.guests ? 'guest ' : ''}${ticket.role}s` : `one ${ticket.role}`} until <When at={ticket.expiresAt} />.{' '}
+          Ticket <code>{ticket.id}</code> from {ticket.issuedBy} admits {ticket.reusable ? `${ticket.guests ? 'guest ' : ''}${ticket.role}s` : `one ${ticket.role}`}, and expires <When at={ticket.expiresAt} />{' '}
           <button aria-label={`Revoke ticket ${ticket.id}`} onClick={() => setChange({ kind: 'revoke', circle: circle.name, ticketId: ticket.id })}>Revoke</button>
         </p>
       ))}

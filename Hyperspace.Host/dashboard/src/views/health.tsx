@@ -109,7 +109,7 @@ export function Health() {
                   <tbody>
                     {traffic.protocols.map(row => (
                       <tr key={row.protocol}>
-                        <td>{row.protocol}</td>
+                        <td class="long">{row.protocol}</td>
                         <td class="number">{bytes(row.sent)}</td>
                         <td class="number">{bytes(row.received)}</td>
                       </tr>

@@ -49,9 +49,11 @@ export function TaskList({ sessionId, selected }: { sessionId?: string; selected
 const AllJobs = ({ selected }: { selected: string | undefined }) => <JobTable jobs={useJobs()} isFiltered={false} selected={selected} />
 
 function FilteredTasks({ sessionId, status, selected }: { sessionId: string | null; status: ListedTask['status'] | null; selected: string | undefined }) {
+  const [shown] = useCount('shown', pageSize)
   // A subtask's question is also a question of its parent task.
-  const isListed = (task: ListedTask) => sessionId !== null || status !== 'input-required' || !isSubtask(task)
-  const load = async () => (await peer.recursive.list({ sessionId, status, limit: maxListed })).filter(isListed)
+  const hidesSubtasks = sessionId === null && status === 'input-required'
+  const limit = hidesSubtasks ? maxListed : Math.min(shown + pageSize + 1, maxListed)
+  const load = async () => (await peer.recursive.list({ sessionId, status, limit })).filter(task => !(hidesSubtasks && isSubtask(task)))
   return <JobTable jobs={useQuery(load, `${sessionId} ${status}`, 3000)} isFiltered={status !== null} selected={selected} />
 }
 

@@ -192,17 +192,17 @@ function Callers({ calls }: { calls: Query<IncomingCall[]> }) {
           list.length === 0 ? (
             <Empty title="No recent calls">The peers that call your tools appear here.</Empty>
           ) : (
-            <ul class="lessons">
+            <ul class="rows">
               {[...new Set(list.map(call => call.caller))].map(caller => {
                 const made = list.filter(call => call.caller === caller)
                 const failed = made.filter(call => call.error !== null).length
                 return (
                   <li key={caller}>
-                    <div>
+                    <div class="long">
                       <Peer id={caller} /> made {count(made.length, 'call')} to {[...new Set(made.map(call => call.tool))].join(', ')}
-                      {failed > 0 && <span class="bad"> ({number(failed)} failed)</span>}
+                      {failed > 0 && <span class="error"> ({number(failed)} failed)</span>}
                     </div>
-                    <small><When at={made[0]!.at} /></small>
+                    <small class="muted"><When at={made[0]!.at} /></small>
                   </li>
                 )
               })}

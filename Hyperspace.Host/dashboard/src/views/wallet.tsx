@@ -151,7 +151,7 @@ function Buyers() {
               <tbody>
                 {buyers.map(buyer => (
                   <tr key={`${buyer.name} ${buyer.currency}`}>
-                    <td>
+                    <td class="long">
                       <Peer id={buyer.name ?? '–'} />
                     </td>
                     <td class="number">{number(buyer.calls)}</td>
@@ -212,7 +212,7 @@ function Spending() {
                 <tbody>
                   {sums.map(sum => (
                     <tr key={`${sum.name} ${sum.currency}`}>
-                      <td>{by === 'seller' && sum.name ? <Peer id={sum.name} /> : (sum.name ?? 'Other')}</td>
+                      <td class="long">{by === 'seller' && sum.name ? <Peer id={sum.name} /> : (sum.name ?? 'Other')}</td>
                       <td class="number" data-name="Paid calls">{number(sum.calls)}</td>
                       <td class="number" data-name="Spent">
                         <Money of={sum.amount} currency={sum.currency} />

@@ -1,8 +1,7 @@
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { Session } from '../../../../../sdk/typescript/src/api'
-import { Confirm, Dialog, type DialogProps, Form, QueryResult } from '../../components'
-import { useQuery } from '../../data'
+import { Confirm, Dialog, type DialogProps, Form } from '../../components'
 import { amount, count } from '../../format'
 import { peer } from '../../peer'
 import { Failures, belongsToWork, findOwnerTask } from '../batches'
@@ -30,7 +29,11 @@ export function SessionActions({ session, onChanged }: { session: Session; onCha
   return (
     <div class="controls">
       {isResumable && isTable(session) && <TableCommand session={session} />}
-      {isResumable && !isTable(session) && <button class="primary" onClick={() => setAction('resume')}>Resume {nounOf(session)}</button>}
+      {isResumable && !isTable(session) && (
+        <button class="primary" onClick={() => setAction('resume')}>
+          Resume {nounOf(session)}
+        </button>
+      )}
       {running && <button onClick={() => setAction('cancel')}>Cancel {nounOf(session)}</button>}
       {running && <span>Unfinished: {running}</span>}
       {owner && <a href={`#/tasks/${owner}`}>Show the task</a>}
@@ -46,31 +49,47 @@ async function findLatestStart(sessionId: string): Promise<string | null> {
 }
 
 function ResumeDialog({ session, onClose, onDone }: Props): VNode {
-  // The time is read once, also across a reconnect, so that a repeated request does not resume the attempts that the first one started.
-  const [latestStart] = useState(() => findLatestStart(session.id))
-  const startedUntil = useQuery(() => latestStart)
   const { tasks, budget } = session
   const [total, setTotal] = useState(toTyped(budget.max))
   const [each, setEach] = useState('')
   const max = parseAmount(total)
   const cost = Math.max(0, (max ?? 0) - budget.spent)
-  const request = { sessionId: session.id, budget: total.trim(), taskBudget: each.trim() || null, from: -1 }
+  const startedUntil = useRef<string | null>(null)
+  async function resume(): Promise<void> {
+    // The time is read once, so that a retry after a lost reply does not resume the attempts that the first request started.
+    startedUntil.current ??= await findLatestStart(session.id)
+    await peer.state.resume({ sessionId: session.id, budget: total.trim(), taskBudget: each.trim() || null, startedUntil: startedUntil.current, from: -1 })
+  }
   return (
     <Dialog title={`Resume this ${nounOf(session)}?`} onClose={onClose}>
-      <QueryResult of={startedUntil}>
-        {until => (
-          <Form action="Resume" submit={() => peer.state.resume({ ...request, startedUntil: until })} onDone={onDone} onCancel={onClose}>
-            <Failures of={tasks} />
-            <p>
-              Workers receive {count(tasks.failed + tasks.canceled, 'failed or canceled task')} again, except any with a denied approval. Completed work is not run or paid again. You can cancel the {nounOf(session)}, but a worker that has started keeps its price.
-            </p>
-            <AmountField label={`New total budget, in ${budget.currency}`} hint={`Spent so far: ${amount(budget.spent)} of ${amount(budget.max)} ${budget.currency}.`} value={total} onChange={setTotal} />
-            <AmountField label="Budget for each task (optional)" hint="Replaces the tasks’ own budgets, if those were too small." isOptional value={each} onChange={setEach} />
-            {max !== undefined && <p><b>This may cost up to {amount(cost)} {budget.currency} more.</b></p>}
-            <DailyLimit cost={cost} />
-          </Form>
+      <Form action="Resume" submit={resume} onDone={onDone} onCancel={onClose}>
+        <Failures of={{ ...tasks, failures: tasks.failures.slice(0, 1) }} />
+        <p>
+          Workers receive {count(tasks.failed + tasks.canceled, 'failed or canceled task')} again, except any with a denied approval. Completed work is not run
+          or paid again. You can cancel the {nounOf(session)}, but a worker that has started keeps its price.
+        </p>
+        <AmountField
+          label={`New total budget, in ${budget.currency}`}
+          hint={`Spent so far: ${amount(budget.spent)} of ${amount(budget.max)} ${budget.currency}.`}
+          value={total}
+          onChange={setTotal}
+        />
+        {max !== undefined && (
+          <p>
+            <b>
+              This may cost up to {amount(cost)} {budget.currency} more.
+            </b>
+          </p>
         )}
-      </QueryResult>
+        <DailyLimit cost={cost} />
+        <AmountField
+          label="Budget for each task (optional)"
+          hint="Replaces the tasks’ own budgets, if those were too small."
+          isOptional
+          value={each}
+          onChange={setEach}
+        />
+      </Form>
     </Dialog>
   )
 }
@@ -79,7 +98,14 @@ function CancelDialog({ session, ...dialog }: Props): VNode {
   const noun = nounOf(session)
   const undo = belongsToWork(session.id) ? 'This cannot be undone.' : 'Canceled tasks can be resumed, but calls cannot.'
   return (
-    <Confirm {...dialog} title={`Cancel this ${noun}?`} action={`Cancel ${noun}`} dismiss="Keep it" danger submit={() => peer.state.cancel({ sessionId: session.id, from: -1 })}>
+    <Confirm
+      {...dialog}
+      title={`Cancel this ${noun}?`}
+      action={`Cancel ${noun}`}
+      dismiss="Keep it"
+      danger
+      submit={() => peer.state.cancel({ sessionId: session.id, from: -1 })}
+    >
       {`Its tasks and calls stop, also on the workers’ peers, and the program that began it can add no more work. A worker that has started keeps its price. ${undo}`}
     </Confirm>
   )

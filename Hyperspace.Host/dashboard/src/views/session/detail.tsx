@@ -52,7 +52,11 @@ function SessionTasks({ session: { id, tasks } }: { session: Session }): VNode {
     <>
       <h3>Tasks</h3>
       <BatchProgress of={tasks} />
-      {tasks.waitReason && <p><span class="status warn">blocked</span> {tasks.waitReason}</p>}
+      {tasks.waitReason && (
+        <p>
+          <span class="status warn">blocked</span> {tasks.waitReason}
+        </p>
+      )}
       <Failures of={tasks} />
       <TaskList sessionId={id} />
     </>
@@ -68,12 +72,12 @@ function Steps({ session: { id, budget, trace, steps, tasks } }: { session: Sess
         tasks.total === 0 && <Empty title="No steps yet" />
       ) : (
         <ol class="trace">
-          {[...calls].reverse().map(step => (
+          {calls.toReversed().map(step => (
             <li key={step.index} class={step.ok ? '' : 'failed'}>
               <details>
                 <summary>
                   <time dateTime={step.startedAt}>{time(step.startedAt)}</time>
-                  <b>{toolName(step.name)}</b>
+                  <b class="long">{toolName(step.name)}</b>
                   <span class="muted">{duration(step.durationMs)}</span>
                   {step.cost > 0 && <Money of={step.cost} currency={budget.currency} />}
                 </summary>
@@ -85,7 +89,11 @@ function Steps({ session: { id, budget, trace, steps, tasks } }: { session: Sess
           ))}
         </ol>
       )}
-      {earlier > 0 && steps > tasks.total && <p class="muted">For {count(earlier, 'earlier step')}, run <code>hyperspace session get {id} --from 0</code></p>}
+      {earlier > 0 && steps > tasks.total && (
+        <p class="muted">
+          For {count(earlier, 'earlier step')}, run <code>hyperspace session get {id} --from 0</code>
+        </p>
+      )}
       <p class="muted">
         <code>{id}</code>
       </p>

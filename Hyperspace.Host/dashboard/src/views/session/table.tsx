@@ -29,7 +29,9 @@ export function TableCommand({ session }: { session: Session }): VNode {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
-      <button class="primary" onClick={() => setOpen(true)}>Resume in a terminal</button>
+      <button class="primary" onClick={() => setOpen(true)}>
+        Resume in a terminal
+      </button>
       {isOpen && <CommandDialog session={session} onClose={() => setOpen(false)} />}
     </>
   )
@@ -46,11 +48,19 @@ function CommandDialog({ session, onClose }: { session: Session; onClose: () => 
   return (
     <Dialog title="Resume this table" onClose={onClose}>
       <form method="dialog" noValidate>
-        <p>Only <code>hyperspace batch</code> has the table’s rows and model. A repeat answers the unfinished rows, and pays for no answered row again.</p>
+        <p>
+          Only <code>hyperspace batch</code> has the table’s rows and model. A repeat answers the unfinished rows, and pays for no answered row again.
+        </p>
         <AmountField label="New total budget, in USDC" hint={`Spent so far: ${amount(spent)} USDC.`} value={budget} onChange={setBudget} />
-        {total !== undefined && <p><b>This may cost up to {amount(cost)} USDC more.</b></p>}
+        {total !== undefined && (
+          <p>
+            <b>This may cost up to {amount(cost)} USDC more.</b>
+          </p>
+        )}
         <p>{command ? 'Run this on the peer’s machine:' : 'Repeat the command that began the table, with this option:'}</p>
-        <pre class="command"><code>{command ? `cd ${quote(command.folder)} && hyperspace batch ${command.arguments.map(quote).join(' ')} ${option}` : option}</code></pre>
+        <pre class="command">
+          <code>{command ? `cd ${quote(command.folder)} && hyperspace batch ${command.arguments.map(quote).join(' ')} ${option}` : option}</code>
+        </pre>
         <DailyLimit cost={cost} />
         <footer>
           <button class="primary">Done</button>

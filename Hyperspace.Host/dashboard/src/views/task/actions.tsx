@@ -50,7 +50,9 @@ function NextStep({ task, sessionId, session, obstacle }: { task: TaskResult; se
   if (session && isTable(session)) return <TableCommand session={session} />
   return (
     <>
-      <button class="primary" onClick={() => setOpen(true)}>Resume</button>
+      <button class="primary" onClick={() => setOpen(true)}>
+        Resume
+      </button>
       {isOpen && <ResumeDialog task={task} session={session} onClose={() => setOpen(false)} />}
     </>
   )
@@ -58,7 +60,9 @@ function NextStep({ task, sessionId, session, obstacle }: { task: TaskResult; se
 
 function ResumeDialog({ task, session, onClose }: { task: TaskResult; session: Session | undefined; onClose: () => void }): VNode {
   // A budget that has proved too small is no useful default.
-  const [budget, setBudget] = useState(task.error?.includes('BUDGET_EXCEEDED') ? '' : toTyped(Math.min(task.budget - task.spent, session?.budget.remaining ?? Infinity)))
+  const [budget, setBudget] = useState(
+    task.error?.includes('BUDGET_EXCEEDED') ? '' : toTyped(Math.min(task.budget - task.spent, session?.budget.remaining ?? Infinity)),
+  )
   const cost = parseAmount(budget)
   const currency = session?.budget.currency ?? 'USDC'
   const total = session && toTyped(Math.max(session.budget.max, session.budget.spent + session.budget.reserved + (cost ?? 0)))
@@ -70,9 +74,22 @@ function ResumeDialog({ task, session, onClose }: { task: TaskResult; session: S
     <Dialog title="Resume this task?" onClose={onClose}>
       <Form action="Resume" submit={resume} onDone={onClose} onCancel={onClose}>
         {task.error && <p class="error">{task.error}</p>}
-        <p>Its unfinished steps go to workers again. Completed steps are not run or paid again. You can cancel it, but a worker that has started keeps its price.</p>
-        <AmountField label={`Budget for the remaining steps, in ${currency}`} hint={`Spent so far: ${amount(task.spent)} ${currency}.`} value={budget} onChange={setBudget} />
-        {cost !== undefined && <p><b>This may cost up to {amount(cost)} {currency} more.</b></p>}
+        <p>
+          Its unfinished steps go to workers again. Completed steps are not run or paid again. You can cancel it, but a worker that has started keeps its price.
+        </p>
+        <AmountField
+          label={`Budget for the remaining steps, in ${currency}`}
+          hint={`Spent so far: ${amount(task.spent)} ${currency}.`}
+          value={budget}
+          onChange={setBudget}
+        />
+        {cost !== undefined && (
+          <p>
+            <b>
+              This may cost up to {amount(cost)} {currency} more.
+            </b>
+          </p>
+        )}
         {session && total && (
           <p>
             {session.status === 'ended' ? 'Its session reopens and pays.' : 'Its session pays.'}
@@ -97,7 +114,15 @@ function Cancel({ taskId, onDone }: { taskId: string; onDone: () => void }): VNo
     <>
       <button onClick={() => setOpen(true)}>Cancel task</button>
       {isOpen && (
-        <Confirm title="Cancel this task?" action="Cancel task" dismiss="Keep it" danger submit={() => peer.recursive.cancel({ taskId })} onClose={close} onDone={done}>
+        <Confirm
+          title="Cancel this task?"
+          action="Cancel task"
+          dismiss="Keep it"
+          danger
+          submit={() => peer.recursive.cancel({ taskId })}
+          onClose={close}
+          onDone={done}
+        >
           Its steps and subtasks stop, also on the workers’ peers. A worker that has started keeps its price. A canceled task can be resumed.
         </Confirm>
       )}

@@ -38,7 +38,9 @@ export function Task({ id }: { id: string }): VNode {
               </div>
               <div>
                 <dt>Started</dt>
-                <dd><When at={t.startedAt} /></dd>
+                <dd>
+                  <When at={t.startedAt} />
+                </dd>
               </div>
               <div>
                 <dt>Duration</dt>
@@ -61,7 +63,11 @@ function Output({ task }: { task: TaskResult }): VNode | null {
   return texts.length === 0 ? null : (
     <>
       <h3>Output</h3>
-      {texts.map(text => <pre key={text} tabIndex={0}>{text}</pre>)}
+      {texts.map(text => (
+        <pre key={text} tabIndex={0}>
+          {text}
+        </pre>
+      ))}
       <Files of={task.output} />
     </>
   )

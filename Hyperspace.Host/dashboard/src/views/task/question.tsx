@@ -22,25 +22,40 @@ export function Question({ taskId, question, onDone }: { taskId: string; questio
   const actions: Action[] = question.approval ? ['Approve', 'Deny'] : ['Answer']
   return (
     <div class="question">
-      <p><b>{question.stepId}:</b> {question.text}</p>
+      <p>
+        <b>{question.stepId}:</b> {question.text}
+      </p>
       {question.data !== null && <pre tabIndex={0}>{pretty(getMember(question, 'data'))}</pre>}
       <Files of={question.data} />
       <div class="controls">
         {actions.map(name => (
-          <button key={name} class={name === 'Deny' ? '' : 'primary'} onClick={() => setAction(name)}>{name}</button>
+          <button key={name} class={name === 'Deny' ? '' : 'primary'} onClick={() => setAction(name)}>
+            {name}
+          </button>
         ))}
       </div>
       {action === 'Answer' && (
         <Dialog title="Answer the worker" onClose={close}>
           <Form action="Send" submit={() => answer(text)} onDone={done} onCancel={close}>
-            <Field label={question.text} hint="The worker that asked receives the answer, and charges its price again within the task’s budget. An answer cannot be taken back.">
+            <Field
+              label={question.text}
+              hint="The worker that asked receives the answer, and charges its price again within the task’s budget. An answer cannot be taken back."
+            >
               {id => <textarea id={id} required autofocus value={text} onInput={e => setText(e.currentTarget.value)} />}
             </Field>
           </Form>
         </Dialog>
       )}
       {action && question.approval && (
-        <Confirm title={`${action} this step?`} action={action} danger={action === 'Deny'} subject={<blockquote>{question.text}</blockquote>} submit={() => answer(action === 'Approve')} onClose={close} onDone={done}>
+        <Confirm
+          title={`${action} this step?`}
+          action={action}
+          danger={action === 'Deny'}
+          subject={<blockquote>{question.text}</blockquote>}
+          submit={() => answer(action === 'Approve')}
+          onClose={close}
+          onDone={done}
+        >
           {action === 'Approve'
             ? 'The steps that wait for this approval go to their workers, and are paid within the task’s budget. An approval cannot be taken back.'
             : 'The steps that wait for this approval never run. Other steps finish and are paid. The task then fails, and cannot be resumed.'}

@@ -21,10 +21,10 @@ export const Worker = ({ id }: { id: string }): VNode => (
 /** Renders a task's steps with their nested plans, followed by the subtasks that its workers started. All bars share one time axis. */
 export function Steps({ task, timeline }: { task: TaskResult; timeline: Span }): VNode {
   const children = useQuery(() => peer.recursive.list({ sessionId: sessionOf(task.taskId) }), task.taskId, task.endedAt ? 0 : 2000)
-  const subtasks = [...(children.data ?? [])].reverse().filter(subtask => !task.steps.some(step => step.taskId === subtask.taskId))
+  const subtasks = (children.data ?? []).toReversed().filter(subtask => !task.steps.some(step => step.taskId === subtask.taskId))
   const isLarge = task.steps.length > pageSize
   const [shown, setShown] = useState(isLarge ? firstSteps : pageSize)
-  const steps = isLarge ? [...task.steps].sort((a, b) => urgency.indexOf(a.status) - urgency.indexOf(b.status)) : task.steps
+  const steps = isLarge ? task.steps.toSorted((a, b) => urgency.indexOf(a.status) - urgency.indexOf(b.status)) : task.steps
   const hidden = steps.slice(shown).length + subtasks.slice(shown).length
   return (
     <ol class="tree">
@@ -50,7 +50,11 @@ export function Steps({ task, timeline }: { task: TaskResult; timeline: Span }):
           <Subtask id={subtask.taskId} timeline={timeline} />
         </li>
       ))}
-      {hidden > 0 && <li><button onClick={() => setShown(2 * shown + pageSize)}>Show more of the other {number(hidden)}</button></li>}
+      {hidden > 0 && (
+        <li>
+          <button onClick={() => setShown(2 * shown + pageSize)}>Show more of the other {number(hidden)}</button>
+        </li>
+      )}
     </ol>
   )
 }
@@ -58,14 +62,26 @@ export function Steps({ task, timeline }: { task: TaskResult; timeline: Span }):
 /** A large plan at a glance: one cell for each step, and each worker's share. */
 function StepMap({ steps }: { steps: TaskStepResult[] }): VNode {
   const completed = steps.filter(step => step.status === 'completed')
-  const workers = [...new Set(completed.flatMap(step => step.worker ?? []))].sort()
+  const workers = [...new Set(completed.flatMap(step => step.worker ?? []))].toSorted()
   return (
     <li>
-      <span class="cells" aria-hidden="true">{steps.map(step => <i key={step.id} data-status={step.status} title={`${step.id}: ${step.status}`} />)}</span>
+      <span class="cells" aria-hidden="true">
+        {steps.map(step => (
+          <i key={step.id} data-status={step.status} title={`${step.id}: ${step.status}`} />
+        ))}
+      </span>
       {workers.map(worker => {
         const own = completed.filter(step => step.worker === worker)
         const cost = own.reduce((sum, step) => sum + step.cost, 0)
-        return <p key={worker}><Worker id={worker} /> <span class="muted">completed {count(own.length, 'step')}{cost > 0 && ` for ${amount(cost)}`}</span></p>
+        return (
+          <p key={worker}>
+            <Worker id={worker} />{' '}
+            <span class="muted">
+              completed {count(own.length, 'step')}
+              {cost > 0 && ` for ${amount(cost)}`}
+            </span>
+          </p>
+        )
       })}
     </li>
   )
@@ -73,12 +89,13 @@ function StepMap({ steps }: { steps: TaskStepResult[] }): VNode {
 
 function Attempt({ attempt, step, timeline }: { attempt: TaskAttempt; step: TaskStepResult; timeline: Span }): VNode {
   const span = attempt.startedAt ? spanOf(attempt.startedAt, attempt.endedAt) : undefined
+  const tone = attempt.endedAt ? 'good' : ''
   const percent = (ms: number): string => `${(100 * Math.max(0, ms)) / Math.max(1, timeline.end - timeline.start)}%`
   return (
     <section class="attempt">
       <span>{attempt.worker ? <Worker id={attempt.worker} /> : <span class="muted">{step.work === 'approval' ? 'your approval' : 'nested plan'}</span>}</span>
       <span class="track" aria-hidden="true">
-        {span && <i class={attempt.error ? 'bad' : attempt.endedAt ? 'good' : ''} style={{ marginLeft: percent(span.start - timeline.start), width: percent(span.end - span.start) }} />}
+        {span && <i class={attempt.error ? 'bad' : tone} style={{ marginLeft: percent(span.start - timeline.start), width: percent(span.end - span.start) }} />}
       </span>
       <span class="number muted">{span && lengthOf(span)}</span>
       <span class="number">{attempt.cost > 0 && amount(attempt.cost)}</span>

@@ -80,7 +80,10 @@ test('price change and removal of a worker reach the teammate', async t => {
 
 test('searches of Tools and Shared survive Back, and do not stick to the menu’s links', async t => {
   const page = await openDashboard(t, browser, ada)
-  for (const [view, label] of [['Tools', 'Search tools'], ['Shared', 'Search shared data']]) {
+  for (const [view, label] of [
+    ['Tools', 'Search tools'],
+    ['Shared', 'Search shared data'],
+  ]) {
     await page.getByRole('link', { name: view, exact: true }).click()
     await page.getByLabel(label).pressSequentially('a b&c')
     await page.keyboard.press('Enter')
@@ -110,7 +113,7 @@ test('nickname stays in this browser', async t => {
 })
 
 test('buttons of a circle do what their dialogs say', async t => {
-  const { ticketId } = await ada.call('circle.invite', { name: 'team' })
+  await ada.call('circle.invite', { name: 'team' })
   const page = await openDashboard(t, browser, ada, 'circles')
   await page.getByRole('button', { name: 'Revoke ticket' }).waitFor()
   await checkLayout(page, 'circles')
@@ -119,7 +122,7 @@ test('buttons of a circle do what their dialogs say', async t => {
 
   await useDialog(page, 'Lesson review: off', 'Turn on')
   await until('review to be on at the teammate', async () => (await bob.call('circle.list'))[0].reviewLessons)
-  await useDialog(page, `Revoke ticket ${ticketId}`, 'Revoke')
+  await useDialog(page, 'Revoke ticket', 'Revoke')
   await until('no open ticket', async () => (await ada.call('circle.tickets', { name: 'team' })).length === 0)
   await useDialog(page, 'Leave team', 'Leave')
   await page.getByRole('alert').getByText('admin').waitFor()
@@ -129,5 +132,8 @@ test('buttons of a circle do what their dialogs say', async t => {
   await useDialog(page, `Remove ${bobsName}`, 'Remove')
   await page.getByRole('heading', { name: 'Member removed' }).waitFor()
   await checkLayout(page, 'circle-removed')
-  assert.deepEqual((await ada.call('circle.members', { name: 'team' })).map(member => member.peerId), [ada.id])
+  assert.deepEqual(
+    (await ada.call('circle.members', { name: 'team' })).map(member => member.peerId),
+    [ada.id],
+  )
 })

@@ -44,7 +44,10 @@ test('failed task of an ended batch runs again from its dialog, and is paid once
   await page.getByRole('link', { name: 'Earlier attempt' }).waitFor()
   const session = await untilCompleted(ada, sessionId, 2)
   assert.deepEqual([session.budget.max, session.budget.spent, session.tasks.failed], [0.02, 0.02, 1])
-  assert.deepEqual(received.map(task => task.task), ['Row 0', 'Row 1'])
+  assert.deepEqual(
+    received.map(task => task.task),
+    ['Row 0', 'Row 1'],
+  )
   await untilEarned(bob, 'single', 0.02)
   await page.getByRole('link', { name: 'Earlier attempt' }).click()
   await page.getByRole('link', { name: 'Later attempt' }).waitFor()
@@ -53,7 +56,10 @@ test('failed task of an ended batch runs again from its dialog, and is paid once
 
 test('plan that ran out of budget needs attention, and a larger budget pays only for its remaining step', async t => {
   const received = await serve(t, atBob, 'plan', () => 'done')
-  const steps = [{ id: 'a', taskType: 'plan' }, { id: 'b', taskType: 'plan', after: ['a'] }]
+  const steps = [
+    { id: 'a', taskType: 'plan' },
+    { id: 'b', taskType: 'plan', after: ['a'] },
+  ]
   const { id: sessionId } = await ada.call('state.begin', { budget: 1, agentId: 'translator' })
   await ada.call('recursive.run', { task: 'Translate the manual', plan: { steps }, budget: price, sessionId })
   const page = await openDashboard(t, browser, ada, 'sessions')
@@ -238,7 +244,10 @@ test('next question opens empty, and a draft for an answered question is not sen
   await press(page, 'Send')
 
   await untilStatus(taskId, 'completed')
-  assert.deepEqual(received.at(-1).answers.map(({ answer }) => answer), ['Oslo', 'Storgata', 'Third'])
+  assert.deepEqual(
+    received.at(-1).answers.map(({ answer }) => answer),
+    ['Oslo', 'Storgata', 'Third'],
+  )
   await untilEarned(bob, 'address', 0.04)
 })
 
@@ -250,7 +259,10 @@ test('amounts and large numbers in a request and a result are shown as they were
 
   await page.getByRole('link', { name: '{"order":12345678901234567891,"amount":10.50}' }).waitFor()
   await page.getByRole('heading', { name: 'Output' }).waitFor()
-  assert.deepEqual(await page.locator('pre').allInnerTexts(), ['{"order":12345678901234567891,"amount":10.50}', '{"total":1299.90,"iban":98765432109876543210}'])
+  assert.deepEqual(await page.locator('pre').allInnerTexts(), [
+    '{"order":12345678901234567891,"amount":10.50}',
+    '{"total":1299.90,"iban":98765432109876543210}',
+  ])
 })
 
 test('status filter survives Back, and does not stick to the menu’s link', async t => {

@@ -35,7 +35,10 @@ test('four sales and a refund have the same figures at the seller and the buyer'
   const seller = await openDashboard(t, browser, bob, 'wallet')
   await seller.locator('.stats > div', { hasText: /Owed to you\s*0\.03/ }).waitFor()
   await seller.getByRole('region', { name: 'Daily earnings' }).getByText('0.03 USDC in total').waitFor()
-  await seller.getByRole('region', { name: 'Top customers' }).getByRole('row', { name: /^ada\S+ 3 0\.03 USDC$/ }).waitFor()
+  await seller
+    .getByRole('region', { name: 'Top customers' })
+    .getByRole('row', { name: /^ada\S+ 3 0\.03 USDC$/ })
+    .waitFor()
   await checkLayout(seller, 'wallet-seller')
   await seller.getByRole('link', { name: 'Tools' }).click()
   await seller.getByText(/made 4 calls to .*\(1 failed\)/).waitFor()
@@ -47,7 +50,10 @@ test('four sales and a refund have the same figures at the seller and the buyer'
   const buyer = await openDashboard(t, browser, ada, 'wallet')
   assert.deepEqual(await countEntries(buyer), { purchase: 4, refund: 1 })
   await buyer.locator('.stats > div', { hasText: /You owe\s*0\.03/ }).waitFor()
-  await buyer.getByRole('region', { name: 'Spending', exact: true }).getByRole('row', { name: / 3 0\.03 USDC$/ }).waitFor()
+  await buyer
+    .getByRole('region', { name: 'Spending', exact: true })
+    .getByRole('row', { name: / 3 0\.03 USDC$/ })
+    .waitFor()
   await checkLayout(buyer, 'wallet-buyer')
 
   await t.test('filters survive Back, and do not stick to the menu’s link', async () => {

@@ -28,7 +28,9 @@ export async function serve(test, { at, caller }, taskType, handle) {
     )
   })
   send('recursive.serve', { taskType, price, description: `Works on ${taskType}` })
-  await until(`the worker of ${taskType}`, async () => (await caller.call('tool.list', { includeCircles: true })).some(tool => tool.name === `task.${taskType}`))
+  await until(`the worker of ${taskType}`, async () =>
+    (await caller.call('tool.list', { includeCircles: true })).some(tool => tool.name === `task.${taskType}`),
+  )
   return received
 }
 
