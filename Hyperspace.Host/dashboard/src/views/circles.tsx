@@ -171,7 +171,7 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'leave':
       return (
         <Confirm {...dialog} title={`Leave ${change.circle}?`} action="Leave" danger submit={() => peer.circle.leave({ name: change.circle })}>
-          The other members’ runs, lessons and notes are erased from this peer, and your own become private here. The members keep the records that you have shared. To join again, you need a new ticket from an admin.
+          The other members’ runs, lessons and notes are erased from this peer, and your own become private here. The members keep the records that you have shared. To join again, you need a new ticket. The only admin must first promote another member.
         </Confirm>
       )
     case 'promote':

@@ -125,7 +125,7 @@ test('buttons of a circle do what their dialogs say', async t => {
   await useDialog(page, 'Revoke ticket', 'Revoke')
   await until('no open ticket', async () => (await ada.call('circle.tickets', { name: 'team' })).length === 0)
   await useDialog(page, 'Leave team', 'Leave')
-  await page.getByRole('alert').getByText('admin').waitFor()
+  await page.getByRole('alert').getByText('only admin').waitFor()
   await checkLayout(page, 'circle-leave-refused')
   await page.keyboard.press('Escape')
 
