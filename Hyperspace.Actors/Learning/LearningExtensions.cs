@@ -265,6 +265,8 @@ public static class LearningExtensions
         ));
         services.AddSingleton<HookAdvisor>();
         services.AddSingleton(s => new LessonInventory(Catalog(s), Directory(s)));
+        services.AddSingleton(s => new LessonControls(s.GetRequiredService<LessonProjection>(), s.GetRequiredService<TrajectoryServices>().Access));
+        services.AddSingleton<LessonSearch>();
         services.AddSingleton(s => new RecallSearch(
             s.GetRequiredService<LessonCatalog>(),
             s.GetRequiredService<IPeerDirectory>(),

@@ -48,7 +48,7 @@ public static class RecallModes
 /// <summary>Lists the lessons of this peer, its circles and its trusted peers.</summary>
 /// <param name="TaskType">Selects the lessons of this task type.</param>
 /// <param name="Project">Selects the lessons from this repository.</param>
-/// <param name="Status">Selects the lessons in this stage. The default is all stages.</param>
+/// <param name="Status">Selects the lessons in this stage, or those that are hidden on this peer. The default is all stages.</param>
 /// <param name="Limit">The maximum number of lessons to return.</param>
 /// <param name="Offset">The number of lessons to skip.</param>
 /// <param name="Audience">Selects the lessons with this audience: "private", "public" or a circle's name.</param>
@@ -60,11 +60,12 @@ public static class RecallModes
 /// <param name="IncludePublic">Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not.</param>
 /// <param name="ForBuyers">Whether to list the lessons for your tools' buyers instead. Requires the owner's token.</param>
 /// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
+/// <param name="Query">Selects the lessons that have all of these words or are relevant to them, in any stage. The default order is then by relevance.</param>
 [Method("lessons.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(LessonBounds.MaxProjectLength)] string? Project = null,
-    [AllowedValues("active", "candidate", "held", "retired")] string? Status = null,
+    [AllowedValues("active", "candidate", "held", "retired", "hidden")] string? Status = null,
     [Range(1, LessonBounds.MaxPageSize)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0,
     [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
@@ -88,7 +89,8 @@ public sealed record LessonsList(
     [MaxLength(LessonBounds.MaxToolIdLength)] string? Tool = null,
     bool IncludePublic = false,
     bool ForBuyers = false,
-    [MaxLength(4096)] string? OnBehalfOf = null
+    [MaxLength(4096)] string? OnBehalfOf = null,
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Query = null
 ) : IRequest<LessonPage>
 {
     Allow? IRequest.Restriction =>
@@ -129,8 +131,8 @@ public sealed record LessonsPoll(
 /// <param name="Text">The lesson, in one or two sentences.</param>
 /// <param name="TaskType">The task type. The default is "general". A correction always has the task type of the replaced lesson.</param>
 /// <param name="Replaces">
-/// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A correction of a public lesson is
-/// published only if the audience parameter is "public".
+/// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and audience, and a generated lesson's counts.
+/// A person's correction approves a held lesson. A correction of a public lesson is published only if the audience parameter is "public".
 /// </param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
@@ -200,10 +202,14 @@ public sealed record LessonTrigger(
 [Method("lessons.rate", Allow.Agent, ResultText.HasOrigin)]
 public sealed record LessonsRate([MaxLength(LessonBounds.MaxIdLength)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
 
-/// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
+/// <summary>
+/// Deletes a lesson. A lesson that this peer wrote or generated is erased at its whole audience, which cannot be undone. Any other lesson is hidden on this
+/// peer only, until lessons.review restores it.
+/// </summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
+/// <param name="Hide">Whether to only hide the lesson on this peer, even if this peer wrote it.</param>
 [Method("lessons.delete", Allow.Agent | Allow.Dashboard, ResultText.Trusted)]
-public sealed record LessonsDelete([MaxLength(LessonBounds.MaxIdLength)] string Id) : IRequest<Retraction>;
+public sealed record LessonsDelete([MaxLength(LessonBounds.MaxIdLength)] string Id, bool Hide = false) : IRequest<Retraction>;
 
 /// <summary>Shares one of this peer's lessons with an additional audience.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
@@ -216,11 +222,26 @@ public sealed record LessonsPublish([MaxLength(LessonBounds.MaxIdLength)] string
 /// <param name="Lessons">The lessons.</param>
 /// <param name="Total">The number of lessons that match the filter.</param>
 /// <param name="PublicLessons">The strangers' lessons, best first and unfiltered. Absent without includePublic.</param>
+/// <param name="TakenDown">
+/// The lessons that a takedown erased here, and that this peer can restore as an admin. Present only in a person's list of retired lessons.
+/// </param>
 public sealed record LessonPage(
     IReadOnlyList<Lesson> Lessons,
     int Total,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<PublicBullet>? PublicLessons = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<PublicBullet>? PublicLessons = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<ErasedLesson>? TakenDown = null
 );
+
+/// <summary>A lesson that was taken down. Only its author still has the text.</summary>
+/// <param name="Id">The lesson's ID.</param>
+/// <param name="Audience">The circle's name.</param>
+/// <param name="Restore">The action that brings the lesson back.</param>
+public sealed record ErasedLesson(string Id, string Audience, LessonAction Restore);
+
+/// <summary>A change that a person can make to a lesson.</summary>
+/// <param name="Name">"approve", "takedown" or "restore" (lessons.review), "edit" (lessons.add), "publish", "delete" or "hide" (lessons.delete).</param>
+/// <param name="Effect">The sentences to show before the change: who is affected, and whether it can be undone.</param>
+public sealed record LessonAction(string Name, string Effect);
 
 /// <summary>A lesson: advice that an agent or a person recorded, or that was derived from runs.</summary>
 /// <param name="Id">The lesson's ID, which is the same on every peer.</param>
@@ -231,7 +252,9 @@ public sealed record LessonPage(
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired".</param>
+/// <param name="Status">
+/// The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired". Or "hidden", on this peer only.
+/// </param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
@@ -264,6 +287,8 @@ public sealed record LessonPage(
 /// "buyers", and the Unix epoch as its time.
 /// </param>
 /// <param name="Reviewer">The name of the review link through which the lesson was written. Otherwise absent.</param>
+/// <param name="Actions">The changes that the caller can make. Present only for a person, in the results of lessons.list and lessons.get.</param>
+/// <param name="Rewords">The ID of the generated lesson that was edited to make this lesson. Otherwise absent.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -297,7 +322,9 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Subscribed = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Buyers = null,
-    string? Reviewer = null
+    string? Reviewer = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<LessonAction>? Actions = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Rewords = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

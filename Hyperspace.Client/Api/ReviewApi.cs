@@ -11,8 +11,9 @@ public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<
 /// <param name="Ids">The records' IDs, or unique prefixes of at least 6 characters.</param>
 /// <param name="Decision">
 /// "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a
-/// takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents
-/// despite its failures. An agent's token may only confirm.
+/// takedown, and exempts a lesson from votes. A lesson without a circle is taken down and restored on this peer, and any person restores a lesson that is
+/// hidden or rejected only here. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents despite
+/// its failures. An agent's token may only confirm.
 /// </param>
 /// <param name="ForBuyers">Whether to decide about lessons for your tools' buyers instead. Requires the owner's token.</param>
 [Method("lessons.review", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
@@ -50,12 +51,22 @@ public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total
 /// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
 /// <param name="Audience">The circle's name.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
-public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience, string Origin = "agent");
+/// <param name="Actions">The decisions that this peer can make: "approve" and "takedown".</param>
+public sealed record PendingRecord(
+    string Id,
+    string Kind,
+    string Text,
+    string Author,
+    string? AuthorName,
+    string Audience,
+    string Origin = "agent",
+    IReadOnlyList<LessonAction>? Actions = null
+);
 
 /// <summary>Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.</summary>
 /// <param name="Id">The lesson's whole ID.</param>
 /// <param name="Text">The new text, or the same text to approve the lesson.</param>
-/// <param name="Reject">Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer.</param>
+/// <param name="Reject">Whether to reject the lesson instead. That is a takedown if this peer is an admin, and otherwise binds this peer.</param>
 [Method("review.decide", Allow.Dashboard | Allow.Review, ResultText.Trusted)]
 public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] string? Text = null, bool Reject = false) : IRequest<ReviewedLesson>;
 
@@ -64,4 +75,10 @@ public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] s
 /// <param name="Text">The advice.</param>
 /// <param name="Status">The stage: "active", "candidate", "held" or "retired".</param>
 /// <param name="Explanation">A clause that completes "because …", or null.</param>
-public sealed record ReviewedLesson(string Id, string Text, string Status, string? Explanation);
+/// <param name="Effects">The effects of the reviewer's decisions, or null if the reviewer cannot change the lesson.</param>
+public sealed record ReviewedLesson(string Id, string Text, string Status, string? Explanation, DecisionEffects? Effects = null);
+
+/// <summary>The sentences to show before a decision: who is affected, and whether it can be undone.</summary>
+/// <param name="Reword">The effect of passing a text, which also approves the lesson.</param>
+/// <param name="Reject">The effect of rejecting the lesson.</param>
+public sealed record DecisionEffects(string Reword, string Reject);

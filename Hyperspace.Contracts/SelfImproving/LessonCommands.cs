@@ -18,7 +18,7 @@ public static class LessonCommands
         /// <summary>The ID of the lesson that this lesson corrects, or null if there is none.</summary>
         public string? Replaces { get; init; }
 
-        /// <summary>Whether the lesson counts as an approved lesson from feedback. Set it only for a person.</summary>
+        /// <summary>Whether a new lesson counts as an approved lesson from feedback. Set it only for a person. A correction keeps its kind.</summary>
         public bool IsConvention { get; init; }
 
         /// <inheritdoc cref="LessonInfo.Reviewer"/>
@@ -58,13 +58,16 @@ public static class LessonCommands
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
+    /// <summary>Hides a lesson on this peer until it is restored, and sends nothing. Replies with <see cref="Retracted"/>.</summary>
+    public sealed record Hide(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
     /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Approve(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Keeps a lesson, and a derived lesson's rewordings, out of use in its audience. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Reject(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Withdraws this peer's rejections of a lesson. Replies with <see cref="Retracted"/>.</summary>
+    /// <summary>Withdraws this peer's rejections of a lesson, and ends its hiding. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Restore(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Keeps a playbook as it is now, or as it was at an earlier time, at every member. Replies with <c>Akka.Done</c>.</summary>

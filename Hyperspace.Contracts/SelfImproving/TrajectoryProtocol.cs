@@ -358,6 +358,12 @@ public sealed record LessonInfo(string Id, string Section, string Text, ulong He
     /// <summary>The tracked paths that the lesson names, relative to its project's working tree.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>Whether the user has hidden the lesson on this peer. Other peers still have it.</summary>
+    public bool IsHidden { get; init; }
+
+    /// <summary>The ID of the derived lesson that was edited to make this lesson, or null. The new wording keeps that lesson's counts.</summary>
+    public string? Rewords { get; init; }
+
     /// <summary>The ID of the lesson that replaces this lesson, or null if there is none.</summary>
     public string? ReplacedBy { get; init; }
 

@@ -68,9 +68,12 @@ public sealed class PlaybookInventory
     /// <summary>Returns a scope's playbooks without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
     public IEnumerable<PlaybookState> ListLoaded(ProjectScope scope) => List(scope, rated: []);
 
-    /// <summary>Returns the numbers of this peer's runs that count for or against a lesson.</summary>
-    public List<long> GetCountedRuns(string lessonId, string taskType, ProjectScope scope) =>
-        [.. OwnChecks.Load(_records, new(taskType, _access.GetReflectionAudience(scope))).GetRuns(lessonId)];
+    /// <summary>Returns the numbers of this peer's runs that count for or against a lesson or its earlier wordings.</summary>
+    public List<long> GetCountedRuns(string lessonId, string taskType, ProjectScope scope)
+    {
+        var checks = OwnChecks.Load(_records, new(taskType, _access.GetReflectionAudience(scope)));
+        return [.. _view.Read(state => state.GetWordings(lessonId)).SelectMany(id => checks.GetRuns(id)).Distinct()];
+    }
 
     /// <summary>Has the curators publish their holdout counts now, and returns the playbooks that have rated runs.</summary>
     internal async Task<List<PlaybookKey>> PublishCountsAsync(string? taskType = null)

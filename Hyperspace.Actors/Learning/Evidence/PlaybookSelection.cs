@@ -15,6 +15,9 @@ internal sealed record Contender(string Id, string Author, long StatedMs, CheckE
     /// <summary>The ID of the lesson that was edited to make this lesson, or null.</summary>
     public string? Rewords { get; init; }
 
+    /// <summary>The IDs of the lessons whose counts this lesson keeps, because it only rewords them.</summary>
+    public IReadOnlyList<string> EarlierWordings { get; init; } = [];
+
     /// <summary>The explanation that applies if the lesson is rejected.</summary>
     public string Rejection { get; init; } = PlaybookSelection.Rejected;
 

@@ -8,8 +8,14 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Decides which reports to retract or hide when a lesson is deleted.</summary>
 internal sealed class LessonDeletion(string taskType, LessonState state, ProjectScope scope, LessonVoting voting)
 {
+    /// <summary>Erases the user's own reports of a lesson and of its earlier versions. Without any, the lesson is only hidden on this peer.</summary>
     public LessonEdit Delete(LessonInfo lesson)
     {
+        if (GetOwn(lesson.Id).Count == 0)
+        {
+            return voting.Hide(lesson);
+        }
+
         var ids = GetVersionIds(lesson.Id);
         var edit = Retract(ids);
 
@@ -18,11 +24,12 @@ internal sealed class LessonDeletion(string taskType, LessonState state, Project
         var hidingVotes = idsToHide.Select(id => voting.ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
 
         // A rejection comes last, because it can take the slot of a hiding vote.
-        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.Reject(lesson, isDeleted: true)] : [];
+        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.RejectDeleted(lesson)] : [];
         return edit with { Written = [.. edit.Written, .. hidingVotes, .. rejection] };
     }
 
-    private bool HasOtherAuthor(string id) => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience));
+    /// <summary>Returns whether another person in the scope has reported a lesson.</summary>
+    public bool HasOtherAuthor(string id) => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience));
 
     // The user's earlier versions of a lesson are deleted with it, or they would become active again.
     private List<string> GetVersionIds(string lessonId)

@@ -46,7 +46,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
             LessonCommands.Approve approve => WithLesson(approve.Id, Approve),
             LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
             LessonCommands.Publish publish => WithDecidedLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
-            LessonCommands.Reject reject => WithLesson(reject.Id, lesson => new LessonEdit([], [], [Voting.Reject(lesson)])),
+            LessonCommands.Reject reject => WithLesson(reject.Id, lesson => Voting.Reject(lesson)),
+            LessonCommands.Hide hide => WithLesson(hide.Id, lesson => Voting.Hide(lesson)),
             LessonCommands.Restore restore => Voting.Restore(restore.Id),
             LessonCommands.Copy copy => Copy(copy.From),
             PlaybookMessages.WithdrawObsolete => WithdrawObsolete(),
@@ -255,7 +256,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         }
 
         var inactive = view.ListFromFeedback(new(taskType, command.Topic.Audience))
-            .Where(known => known.Author == state.Self && !known.IsDelivered)
+            .Where(known => known.Author == state.Self && known is { IsDelivered: false, IsHidden: false })
             .OrderBy(known => known.Stage.Kind)
             .ThenByDescending(known => known.LearntAt);
         var excess = Deletion.Retract([.. inactive.Skip(CheckLimits.MaxInactiveLessons - 1).Select(known => known.Id)]);
@@ -299,10 +300,17 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
 
     private Reply<LessonEdit> Replace(LessonCommands.Add add, LessonInfo old)
     {
-        var lesson = CreateLesson(add);
+        var lesson = CreateLesson(add with { IsConvention = false });
         if (lesson.IsRefused)
         {
             return lesson.Refusal;
+        }
+
+        string[] plainIds = [PlaybookRules.GetBulletId(lesson.Value)];
+        if (old.IsGenerated)
+        {
+            KeepKind(lesson.Value, old);
+            plainIds = [.. plainIds, PlaybookRules.GetBulletId(lesson.Value)];
         }
 
         var current = Policy.GetAudiences(old);
@@ -327,12 +335,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
 
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
-        var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value))
+        var plain = plainIds
+            .SelectMany(GetOwn)
             .Where(own => audiences.Contains(own.Audience) && !IsProtected(own.LessonId))
             .Select(own => own.LessonId);
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
-        var inherited = GetReplaced(old.Id).Where(MayBeShared);
+        // A private rewording lists them all, because it keeps their counts.
+        var keepsAll = old.IsGenerated && audiences.TrueForAll(audience => audience.IsPrivate);
+        var inherited = GetReplaced(old.Id).Where(id => keepsAll || MayBeShared(id));
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Union(GetUndoneRewordings(old)).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
@@ -340,6 +351,17 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         lesson.Value.CorrectedMs = (ulong)(old.FirstLearntAt ?? old.LearntAt ?? now).ToUnixTimeMilliseconds();
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
+    }
+
+    // The section decides who receives a lesson. A derived lesson's tools have signatures, which tell them from others with the same name.
+    private void KeepKind(LessonRecord rewording, LessonInfo old)
+    {
+        rewording.Section = old.Section;
+        rewording.Causes.AddRange(state.GetReports(old.Id).SelectMany(report => report.Lesson!.Causes).Distinct().Take(PlaybookRules.MaxSources));
+        foreach (var tool in rewording.Tools)
+        {
+            tool.DefinitionHash = old.Tools.FirstOrDefault(known => known.Id == tool.Id)?.DefinitionHash ?? tool.DefinitionHash;
+        }
     }
 
     // A rewording that a rollback has undone would otherwise return beside the new text when the playbook resumes.

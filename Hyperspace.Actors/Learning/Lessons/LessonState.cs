@@ -178,6 +178,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns the user's own reports of a lesson for a task type.</summary>
     public List<SignedLesson> GetOwnReports(string id, string taskType) => GetReports(id).FindAll(report => report.TaskType == taskType && IsOwn(report));
 
+    /// <summary>Returns a lesson's ID, followed by those of the earlier wordings whose counts it keeps.</summary>
+    public List<string> GetWordings(string id) =>
+        [.. GetReports(id).Take(1).SelectMany(report => PlaybookSections.GetEarlierWordings(report.Lesson!)).Prepend(id).Distinct()];
+
     /// <summary>Returns the votes about a lesson.</summary>
     public List<SignedLesson> GetVotes(string id) => Get(id).FindAll(record => record.Vote is not null && IsTrusted(record));
 
@@ -202,18 +206,44 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
     public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.IsSlotTakenDown(id));
 
+    /// <summary>Returns whether an admin has restored a lesson in a circle, where votes against it then have no effect.</summary>
+    public bool IsRestored(string id, Audience audience) => FindPolicy(audience)?.IsSlotRestored(id) is true;
+
+    /// <summary>Returns whether this peer is an admin of an audience's circle.</summary>
+    public bool IsAdmin(Audience audience) => FindPolicy(audience)?.Authors?.Admins.Contains(self) is true;
+
+    /// <summary>Returns whether this peer's next lesson for an audience needs an admin's approval.</summary>
+    public bool NeedsReview(Audience audience) => FindPolicy(audience)?.AwaitsReview(id: "", EnvelopeTypes.Lesson, self) is true;
+
+    /// <summary>Returns the lessons that the user has hidden, and that their authors have not erased.</summary>
+    public IEnumerable<LessonInfo> ListHidden() =>
+        _records
+            .Values.Where(IsHiding)
+            .Select(vote => vote.LessonId)
+            .Distinct()
+            .Select(id => Find(id, includesHidden: true)?.Lesson)
+            .OfType<LessonInfo>()
+            .Where(lesson => lesson.IsHidden);
+
     /// <summary>Returns a lesson before its <see cref="Playbook"/> applies, or null if it is unknown or the user has deleted it.</summary>
-    public LessonEntry? Find(string id)
+    public LessonEntry? Find(string id, bool includesHidden = false)
     {
         var reports = GetReports(id);
         var votes = GetVotes(id);
-        if (reports.Count == 0 || IsHidden(reports, votes))
+        var isHidden = IsHidden(reports, votes);
+        if (reports.Count == 0 || (isHidden && !includesHidden))
         {
             return null;
         }
 
         var corrections = GetCorrections(id, reports);
         var lesson = Evaluate(reports, votes, corrections);
+
+        // The user's own hidden lesson stays in the catalog as a rejected one, because the circle depends on this peer's counts and erasures.
+        if (isHidden || (votes.Exists(vote => IsHiding(vote) && IsRejection(vote)) && reports.Exists(report => !report.Audience.IsPrivate)))
+        {
+            lesson = lesson with { IsHidden = true };
+        }
 
         // An agent never reads a lesson beside its correction.
         if (reports[0].Lesson!.Replaces.FirstOrDefault(old => Outlasts(old, id)) is { } kept)
@@ -223,7 +253,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
         // A fact only says that an error occurs, so it gives way to a rule about that error.
         var rules = lesson.Section == PlaybookSections.Observations ? FindRules(reports) : [];
-        var derived = corrections.Where(correction => PlaybookSections.IsDerived(correction.Lesson!.Section)).Concat(rules).ToList();
+        var derived = corrections.Where(correction => PlaybookSections.IsRevision(correction.Lesson!)).Concat(rules).ToList();
         if (derived.Count > 0)
         {
             var before = Evaluate(reports, votes, [.. corrections.Except(derived)]);
@@ -310,6 +340,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 IsRejected = isRejected,
                 Rejection = ExplainRejection(id, reports, votes),
                 Rewords = first?.Lesson!.Replaces.FirstOrDefault(),
+                EarlierWordings = first is null ? [] : PlaybookSections.GetEarlierWordings(first.Lesson!),
             };
         }
     }
@@ -340,13 +371,14 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             select rule,
         ];
 
-    private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) =>
-        votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.IsHidden: true }) && !reports.Exists(IsOwn);
+    private static bool IsHiding(SignedLesson record) => record is { Audience.IsPrivate: true, Vote.IsHidden: true };
+
+    private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) => votes.Exists(IsHiding) && !reports.Exists(IsOwn);
 
     private bool IsDoubted(List<SignedLesson> reports, List<SignedLesson> votes) =>
         votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.Verdict: LessonVerdict.Wrong }) && reports.Exists(IsOwn);
 
-    private bool IsRestored(LessonInfo lesson) => lesson.GetAudiences().Any(audience => FindPolicy(audience)?.IsSlotRestored(lesson.Id) is true);
+    private bool IsRestored(LessonInfo lesson) => lesson.GetAudiences().Exists(audience => IsRestored(lesson.Id, audience));
 
     /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
     private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
@@ -483,7 +515,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var lesson = new LessonInfo(first.LessonId, section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
-            FirstLearntAt = content.Replaces.Count > 0 && !PlaybookSections.IsDerived(content.Section) ? SignedLesson.ToDate(content.CorrectedMs) : null,
+            FirstLearntAt = content.Replaces.Count > 0 && !PlaybookSections.IsRevision(content) ? SignedLesson.ToDate(content.CorrectedMs) : null,
+            Rewords = IsTrusted(first) && PlaybookSections.GetEarlierWordings(content) is [var earlier, ..] ? earlier : null,
             Author = first.Author,
             TaskType = first.TaskType,
             IsGenerated = PlaybookSections.IsDerived(section),
@@ -629,8 +662,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
 
         var isEndorsed = FindPolicy(correction.Audience) is { } policy && policy.IsEndorsed(correction.Id, correction.Author);
-        var isRestored = FindPolicy(report.Audience)?.IsSlotRestored(report.LessonId) is true;
-        return isEndorsed || (!isRestored && IsPreferred(correction, report.LessonId));
+        return isEndorsed || (!IsRestored(report.LessonId, report.Audience) && IsPreferred(correction, report.LessonId));
     }
 
     // A correction is its author's vote against the lesson, so one other person's vote for either version decides.
@@ -673,7 +705,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 correction.Audience == report.Audience
                 && IsOwn(correction)
                 && !AwaitsReview(correction)
-                && !PlaybookSections.IsDerived(correction.Lesson!.Section)
+                && !PlaybookSections.IsRevision(correction.Lesson!)
             );
 
     private bool IsRetractedElsewhere(SignedLesson report) => Get(report.LessonId).Exists(other => Retracts(other, report));

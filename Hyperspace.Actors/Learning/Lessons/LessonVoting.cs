@@ -47,28 +47,65 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
         }
     }
 
-    /// <summary>Returns the vote that keeps a lesson and its rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
-    public LessonWrite Reject(LessonInfo lesson, bool isDeleted = false)
+    /// <summary>Rejects a lesson together with its earlier wordings, which would otherwise return where a takedown erases it.</summary>
+    public LessonEdit Reject(LessonInfo lesson)
     {
-        var reports = state.GetReports(lesson.Id);
+        var audience = GetRejectionAudience(lesson, isDeleted: false);
+
+        // An admin's restoration overrules a member's vote in the circle. An admin's next takedown ends the restoration.
+        if (state.IsRestored(lesson.Id, audience) && !state.IsAdmin(audience))
+        {
+            audience = Audience.PrivateTo(audience.Owner);
+        }
+
+        return new([], [], [.. state.GetWordings(lesson.Id).Select(id => RejectIn(id, audience, hides: false))]);
+    }
+
+    /// <summary>Returns the vote that keeps the rewordings of a deleted lesson out of use.</summary>
+    public LessonWrite RejectDeleted(LessonInfo lesson)
+    {
+        var audience = GetRejectionAudience(lesson, isDeleted: true);
+        return RejectIn(lesson.Id, audience, hides: audience == Audience.Private);
+    }
+
+    /// <summary>Hides a lesson with a private vote. A person also rejects it, so that this peer derives no other wording of it.</summary>
+    public LessonEdit Hide(LessonInfo lesson)
+    {
+        var isRejected = (lesson.IsGenerated && scope.Origin == TextOrigin.Person) || state.GetOwnReports(lesson.Id, taskType).Count > 0;
+        var owner = GetRejectionAudience(lesson, isDeleted: true).Owner;
+        var hiding = isRejected
+            ? RejectIn(lesson.Id, Audience.PrivateTo(owner), hides: true)
+            : ChangeVote(lesson.Id, Audience.Private, vote => vote.IsHidden = true);
+        return new([], [], [hiding]);
+    }
+
+    /// <summary>Withdraws this peer's votes that hide or reject a lesson, or that reject its earlier wordings.</summary>
+    public LessonEdit Restore(string id)
+    {
+        var writes =
+            from wording in state.GetWordings(id)
+            from known in state.GetVotes(wording)
+            where known.Author == state.Self && (known.Audience.IsPrivate || scope.Includes(known.Audience))
+            where known.Vote!.IsRejected || known.Vote.IsHidden
+            select ChangeVote(wording, known.Audience, vote => (vote.IsRejected, vote.IsHidden) = (false, false));
+        return new([], [], [.. writes]);
+    }
+
+    private Audience GetRejectionAudience(LessonInfo lesson, bool isDeleted)
+    {
         var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? (isDeleted ? lesson.HeldFor : null) ?? lesson.Audience;
-        var audience = circle.IsPublic ? scope.Private : policy.OrPrivate(circle, SignedLesson.GetVoteSlot(lesson.Id));
-        return ChangeVote(lesson.Id, audience, vote =>
+        return circle.IsPublic ? scope.Private : policy.OrPrivate(circle, SignedLesson.GetVoteSlot(lesson.Id));
+    }
+
+    // The vote holds no text, so it outlasts the lesson.
+    private LessonWrite RejectIn(string id, Audience audience, bool hides) => ChangeVote(id, audience, vote =>
         {
             vote.TaskType = taskType;
             vote.IsRejected = true;
-            vote.IsHidden |= isDeleted && audience == Audience.Private;
+            vote.IsHidden |= hides;
             vote.Causes.Clear();
-            vote.Causes.AddRange(reports[0].Lesson!.Causes);
+            vote.Causes.AddRange(state.GetReports(id).Take(1).SelectMany(report => report.Lesson!.Causes));
         });
-    }
-
-    public LessonEdit Restore(string id)
-    {
-        var own = state.GetVotes(id).Where(vote => vote.Author == state.Self && vote.Vote!.IsRejected);
-        var reachable = own.Where(vote => vote.Audience.IsPrivate || scope.Includes(vote.Audience));
-        return new([], [], [.. reachable.Select(known => ChangeVote(id, known.Audience, vote => vote.IsRejected = false))]);
-    }
 
     public LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
     {

@@ -253,7 +253,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
                 LessonCommands.Freeze or LessonCommands.Resume or PlaybookMessages.Withhold => Done.Instance,
-                LessonCommands.Delete or LessonCommands.Reject or LessonCommands.Restore => new Retracted(edit.Audiences),
+                LessonCommands.Delete or LessonCommands.Hide or LessonCommands.Reject or LessonCommands.Restore => new Retracted(edit.Audiences),
                 TrajectoryCommands.Reflect or LessonCommands.Copy => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
                 _ => lessons is [var lesson] ? lesson with { Redacted = edit.Redacted, IsWaiting = isWaiting } : (object)Unreadable,
             });

@@ -81,7 +81,7 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
         var lessons = source.Lessons.Select(lesson =>
             lesson with
             {
-                Evidence = new(checks[lesson.Id], now),
+                Evidence = new(lesson.EarlierWordings.Prepend(lesson.Id).SelectMany(id => checks[id]), now),
                 StatedMs = Math.Min(
                     now.AddDays(1).ToUnixTimeMilliseconds(),
                     checks[lesson.Id].Select(peer => peer.Check.StatedMs).Append(lesson.StatedMs).Max()

@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 
@@ -19,6 +20,12 @@ internal static class PlaybookSections
 
     /// <summary>Returns whether a section holds lessons that were derived from runs.</summary>
     public static bool IsDerived(string section) => section is Observations or Reflections or Feedback;
+
+    /// <summary>Returns whether a rollback can undo a correction: the reflector wrote it, or it rewords a lesson from feedback.</summary>
+    public static bool IsRevision(LessonRecord correction) => correction.Section == Feedback || (IsDerived(correction.Section) && correction.CorrectedMs == 0);
+
+    /// <summary>Returns the IDs of the derived lessons that were edited to make a lesson, latest first.</summary>
+    public static IReadOnlyList<string> GetEarlierWordings(LessonRecord lesson) => IsDerived(lesson.Section) && lesson.CorrectedMs > 0 ? lesson.Replaces : [];
 
     /// <summary>Returns whether a lesson comes from feedback.</summary>
     public static bool IsFromFeedback(LessonInfo lesson) => lesson.Section == Feedback;

@@ -54,6 +54,13 @@ public sealed class CircleModeration
             )
             .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
 
+    /// <summary>Returns the slots whose takedown is in force.</summary>
+    public IEnumerable<string> ListTakenDown(string circleId)
+    {
+        var policy = _store.GetPolicy(circleId);
+        return policy.RuledSlots.Where(policy.IsSlotTakenDown);
+    }
+
     /// <summary>Returns whether an admin has restored a slot, so that other members' outcomes no longer withhold it.</summary>
     public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).IsSlotRestored(slot);
 

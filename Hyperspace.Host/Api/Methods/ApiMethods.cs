@@ -46,6 +46,7 @@ internal static class ApiMethods
             .AddMethods<FetchMethods>()
             .AddMethods<ReviewMethods>()
             .AddMethods<ReviewQueueMethods>()
+            .AddMethods<ReviewedLessonMethods>()
             .AddMethods<LearningMethods>()
             .AddMethods<LessonResults>()
             .AddMethods<LessonMethods>()

@@ -39,7 +39,10 @@ internal sealed class LessonMethods(
                 async (Dto.LessonsDelete request, CancellationToken ct) =>
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    var retracted = await AskAsync<Retracted>(new LessonCommands.Delete(lesson.TaskType, lesson.Id), audience: null, ct);
+                    ILessonCommand command = request.Hide
+                        ? new LessonCommands.Hide(lesson.TaskType, lesson.Id)
+                        : new LessonCommands.Delete(lesson.TaskType, lesson.Id);
+                    var retracted = await AskAsync<Retracted>(command, audience: null, ct);
                     return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
                 }
             ),

@@ -23,11 +23,15 @@ internal sealed class LessonResults(
     IToolHashes tools,
     LessonOutcomes outcomes,
     UsageLog usage,
-    LessonConflicts conflicts
+    LessonConflicts conflicts,
+    LessonControls controls,
+    LessonSearch search,
+    CircleModeration moderation
 ) : IApiMethods
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;
+    private const string Hidden = "hidden";
     private const double NeutralScore = 0.5;
 
     public IEnumerable<ApiMethod> All() =>
@@ -64,7 +68,8 @@ internal sealed class LessonResults(
     public async Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken)
     {
         await usage.WaitAsync();
-        return await inventory.ListAsync(directory.GetRequestScope(), taskType, cancellationToken);
+        var lessons = await inventory.ListAsync(directory.GetRequestScope(), taskType, cancellationToken);
+        return lessons.FindAll(entry => !entry.Lesson.IsHidden);
     }
 
     /// <summary>Converts a catalog entry to an API result that includes its conflicts.</summary>
@@ -91,7 +96,7 @@ internal sealed class LessonResults(
             entry.CreatedAt,
             entry.Lesson.Project,
             directory.GetAudienceName(entry.Audience),
-            entry.Lesson.ListedStage.Status,
+            GetStatus(entry.Lesson),
             entry.Lesson.ReplacedBy,
             entry.Lesson.IsGenerated,
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
@@ -103,7 +108,7 @@ internal sealed class LessonResults(
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
             Reason: entry.Lesson.ListedStage.ReasonName,
-            Explanation: entry.Lesson.Stage.Explanation,
+            Explanation: entry.Lesson.IsHidden ? "it is hidden on this peer" : entry.Lesson.Stage.Explanation,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
             Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
@@ -112,7 +117,8 @@ internal sealed class LessonResults(
             Stops: LessonLabels.DescribeStops(entry.Lesson),
             Check: entry.Lesson.Evidence.Check is { } check ? new(check.For, check.Against, check.Peers) : null,
             Subscribed: entry.Lesson.IsSubscribed ? true : null,
-            Reviewer: entry.Lesson.Reviewer is { Length: > 0 } reviewer ? reviewer : null
+            Reviewer: entry.Lesson.Reviewer is { Length: > 0 } reviewer ? reviewer : null,
+            Rewords: entry.Lesson.Rewords
         );
 
     /// <summary>Converts a trigger to its API value.</summary>
@@ -138,15 +144,26 @@ internal sealed class LessonResults(
         return lesson.Reviewer.Length == 0 ? member : $"{lesson.Reviewer}, reviewer at {member ?? lesson.Author}";
     }
 
+    private static string GetStatus(LessonInfo lesson) => lesson.IsHidden ? Hidden : lesson.ListedStage.Status;
+
+    private Dto.Lesson ToDetailsWithActions(LessonEntry entry) =>
+        ToDetails(entry) with
+        {
+            Actions = RequestScope.Caller.IsPerson ? new LessonActions(entry.Lesson, controls.GetStanding(entry.Lesson, actors.Scope), directory).List() : null,
+        };
+
     private bool IsBy(LessonInfo lesson, string author) =>
         author == lesson.Author || author == (lesson.Reviewer.Length > 0 ? lesson.Reviewer : directory.GetDisplayName(lesson.Author));
 
-    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(outcomes.GetCounts(entry, directory.GetRequestScope()));
+    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(controls.GetWordings(entry.Lesson).SelectMany(id => outcomes.GetCounts(entry with { Id = id }, directory.GetRequestScope())));
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {
-        var entry = await ResolveAsync(id, cancellationToken);
-        return ToDetails(entry) with { Sources = entry.Lesson.Sources };
+        var hidden = RequestScope.Caller.IsPerson && id.Length >= MinPrefixLength ? await controls.ListHiddenAsync(actors.Scope, cancellationToken) : [];
+        var entry = hidden.FindAll(known => known.Id.StartsWith(id, StringComparison.OrdinalIgnoreCase)) is [var only]
+            ? only
+            : await ResolveAsync(id, cancellationToken);
+        return ToDetailsWithActions(entry) with { Sources = entry.Lesson.Sources };
     }
 
     private bool HasAudience(LessonEntry entry, string name)
@@ -180,33 +197,55 @@ internal sealed class LessonResults(
     private async Task<Dto.LessonPage> ListAsync(Dto.LessonsList request, CancellationToken cancellationToken)
     {
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
-        var all = await GetAllAsync(request.TaskType, cancellationToken);
-        var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
-            .Where(entry => request.Author is null || IsBy(entry.Lesson, request.Author))
-            .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
-            .Where(entry => request.Status is null || entry.Lesson.ListedStage.Status == request.Status)
-            .Where(entry => request.Reason is null || entry.Lesson.ListedStage.ReasonName == request.Reason)
-            .Where(entry => request.Tool is null || entry.Lesson.Tools.Any(tool => tool.Id == request.Tool))
-            .Where(entry => HasEvidence(entry, request.Evidence))
-            .ToList();
-        if (request.Evidence == "conflicting")
+        var all =
+            request.Status == Hidden
+                ? await controls.ListHiddenAsync(actors.Scope, cancellationToken)
+                : await GetAllAsync(request.TaskType, cancellationToken);
+        var matches = Filter(all, request, audience);
+        IEnumerable<LessonEntry> ordered = Sort(matches, request.Sort)
+            .ThenByDescending(entry => entry.CreatedAt)
+            .ThenBy(entry => entry.Id, StringComparer.Ordinal);
+        if (!string.IsNullOrWhiteSpace(request.Query))
         {
-            matches = conflicts.Select(matches, directory.GetRequestScope());
+            matches = await search.FindAsync(matches, request.Query, actors.Scope);
+            ordered = request.Sort is null ? matches : Sort(matches, request.Sort);
         }
 
-        var page = Sort(matches, request.Sort)
-            .ThenByDescending(entry => entry.CreatedAt)
-            .ThenBy(entry => entry.Id, StringComparer.Ordinal)
-            .Skip(request.Offset)
-            .Take(request.Limit);
-        var details = page.Select(ToDetails).ToList();
+        var details = ordered.Skip(request.Offset).Take(request.Limit).Select(ToDetailsWithActions).ToList();
         IReadOnlyList<Dto.PublicBullet>? ofStrangers = null;
         if (request.IncludePublic)
         {
             ofStrangers = await ListPublicAsync(request.TaskType, cancellationToken);
         }
 
-        return new Dto.LessonPage(details, matches.Count, ofStrangers);
+        var takenDown = request.Status == "retired" && RequestScope.Caller.IsPerson ? await ListErasedAsync(cancellationToken) : null;
+        return new Dto.LessonPage(details, matches.Count, ofStrangers, takenDown);
+    }
+
+    private async Task<List<Dto.ErasedLesson>> ListErasedAsync(CancellationToken cancellationToken)
+    {
+        var known = (await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken)).Select(entry => entry.Id).ToHashSet();
+        var erased =
+            from circle in directory.In(actors.Scope).Circles
+            where moderation.IsAdmin(circle.Id)
+            from slot in moderation.ListTakenDown(circle.Id)
+            where PlaybookRules.IsBulletId(slot) && !known.Contains(slot)
+            select new Dto.ErasedLesson(slot, circle.Name, LessonActions.RestoreErased(circle.Name));
+        return [.. erased.Take(Dto.LessonBounds.MaxPageSize)];
+    }
+
+    private List<LessonEntry> Filter(List<LessonEntry> all, Dto.LessonsList request, string? audience)
+    {
+        var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
+            .Where(entry => request.TaskType is null || entry.TaskType == request.TaskType)
+            .Where(entry => request.Author is null || IsBy(entry.Lesson, request.Author))
+            .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
+            .Where(entry => request.Status is null || GetStatus(entry.Lesson) == request.Status)
+            .Where(entry => request.Reason is null || entry.Lesson.ListedStage.ReasonName == request.Reason)
+            .Where(entry => request.Tool is null || entry.Lesson.Tools.Any(tool => tool.Id == request.Tool))
+            .Where(entry => HasEvidence(entry, request.Evidence))
+            .ToList();
+        return request.Evidence == "conflicting" ? conflicts.Select(matches, directory.GetRequestScope()) : matches;
     }
 
     private async Task<IReadOnlyList<Dto.PublicBullet>> ListPublicAsync(string? taskType, CancellationToken cancellationToken)

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;
@@ -18,6 +19,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ReviewMethods(
     PeerActors actors,
     LessonInventory inventory,
+    LessonControls controls,
     CircleModeration moderation,
     IPeerDirectory directory,
     UnapprovedText unapproved,
@@ -43,6 +45,13 @@ internal sealed class ReviewMethods(
                     }
             ),
         ];
+
+    /// <summary>Takes a lesson down for its circle if this peer is an admin, and otherwise for this peer.</summary>
+    public async Task RejectAsync(LessonInfo lesson, ProjectScope scope, CancellationToken cancellationToken)
+    {
+        var circle = controls.GetStanding(lesson, scope) is { IsAdmin: true } standing ? standing.Circle : null;
+        await DecideAsync([new(circle, lesson.Id, Id: null)], [new(lesson.TaskType, lesson)], "takedown", scope, cancellationToken);
+    }
 
     // Every string field is shown, so that a field which is added later cannot escape review.
     private static IEnumerable<string> GetText(object? value) =>
@@ -78,7 +87,8 @@ internal sealed class ReviewMethods(
                 string.Join(" | ", GetText(content.Payload)),
                 author,
                 directory.GetDisplayName(author, record.Audience),
-                directory.GetAudienceName(record.Audience)
+                directory.GetAudienceName(record.Audience),
+                Actions: moderation.IsAdmin(record.Audience.Owner) ? LessonActions.ForPending(directory.GetAudienceName(record.Audience)) : []
             );
         return new Dto.PendingPage([.. page.Concat(outside.Select(item => item.Record)).Take(limit)], total + outside.Count);
     }
@@ -101,11 +111,18 @@ internal sealed class ReviewMethods(
         var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
         var all = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
 
+        if (request.Decision == "restore")
+        {
+            // A decision that binds only this peer is undone here, without an admin and without a ruling for the circle.
+            all = [.. all.UnionBy(await controls.ListHiddenAsync(actors.Scope, cancellationToken), entry => entry.Id)];
+            var local = all.Where(entry => IsRemovedOnlyHere(entry.Lesson)).Select(entry => entry.Id).ToHashSet();
+            known.RemoveAll(target => local.Contains(target.Slot));
+        }
+
         // A lesson that no circle has is decided on this peer, so that its ID stays here. Approving it again changes nothing.
         var unshared = all.Where(entry => !isApproval || entry.Lesson.IsDelivered).ExceptBy(known.Select(target => target.Slot), lesson => lesson.Id).ToList();
         known.AddRange(unshared.Select(lesson => new Target(Circle: null, lesson.Id, Id: null)));
         var resolved = request.Ids.Except(outside.Select(match => match.Id)).SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant())).ToList();
-        var circles = resolved.Where(target => target.Circle is not null).ToLookup(target => target.Circle!);
         var isWaiting = false;
 
         // An approval installs a skill on every follower's machine, and a restoration undoes a person's decision.
@@ -119,20 +136,40 @@ internal sealed class ReviewMethods(
             isWaiting |= await item.ApproveAsync();
         }
 
+        isWaiting |= await DecideAsync(resolved, all, request.Decision, scope: null, cancellationToken);
+        var names = resolved.Select(target => target.Circle?.Name).OfType<string>().Union(outside.Select(match => match.Item.Record.Audience));
+        var decided = all.IntersectBy(resolved.Select(target => target.Slot).Concat(outside.Select(match => match.Item.Record.Id)), entry => entry.Id).ToList();
+        var current = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
+        return new Dto.ReviewResult([.. names], isWaiting, [.. request.Decision == "takedown" ? NameCopies(decided, current) : NameWithheld(decided, current)]);
+    }
+
+    private bool IsRemovedOnlyHere(LessonInfo lesson) =>
+        lesson.IsHidden
+        || (
+            lesson.Stage.Has(StageReasons.Rejected)
+            && controls.GetStanding(lesson, actors.Scope) is { IsRejectedHere: true, IsAdmin: false, IsTakenDown: false }
+        );
+
+    /// <summary>Signs this peer's votes and the circles' rulings. Returns whether no other member has received a ruling yet.</summary>
+    private async Task<bool> DecideAsync(List<Target> resolved, List<LessonEntry> all, string decision, ProjectScope? scope, CancellationToken cancellationToken)
+    {
+        var isApproval = decision == "approve";
+        var isWaiting = false;
+
         // First, because a circle's takedown erases the lessons. Rejecting a derived lesson covers its rewordings too.
         var votes =
             from target in resolved
             join entry in all on target.Slot equals entry.Id
-            where !isApproval && (target.Circle is null || (entry.Lesson.IsGenerated && moderation.IsAdmin(target.Circle.Id)))
-            select request.Decision == "takedown"
+            where !isApproval && (target.Circle is null || ((entry.Lesson.IsGenerated || decision == "restore") && moderation.IsAdmin(target.Circle.Id)))
+            select decision == "takedown"
                 ? new LessonCommands.Reject(entry.TaskType, entry.Id)
                 : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
         foreach (var vote in votes.Distinct())
         {
-            await actors.AskAsync<ActorKeys.Learning, Retracted>(vote, cancellationToken: cancellationToken);
+            await actors.AskAsync<ActorKeys.Learning, Retracted>(vote, null, cancellationToken, scope);
         }
 
-        foreach (var targets in circles)
+        foreach (var targets in resolved.Where(target => target.Circle is not null).GroupBy(target => target.Circle!))
         {
             Reply<Publication> reply;
             if (isApproval)
@@ -141,7 +178,7 @@ internal sealed class ReviewMethods(
             }
             else
             {
-                reply = await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
+                reply = await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: decision == "restore");
             }
 
             if (reply.IsRefused)
@@ -153,10 +190,7 @@ internal sealed class ReviewMethods(
             isWaiting |= confirmations == 0;
         }
 
-        var names = circles.Select(targets => targets.Key.Name).Union(outside.Select(match => match.Item.Record.Audience));
-        var decided = all.IntersectBy(resolved.Select(target => target.Slot).Concat(outside.Select(match => match.Item.Record.Id)), entry => entry.Id).ToList();
-        var current = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
-        return new Dto.ReviewResult([.. names], isWaiting, [.. request.Decision == "takedown" ? NameCopies(decided, current) : NameWithheld(decided, current)]);
+        return isWaiting;
     }
 
     private static IEnumerable<string> NameCopies(IEnumerable<LessonEntry> decided, List<LessonEntry> current) =>

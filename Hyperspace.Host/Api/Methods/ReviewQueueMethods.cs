@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
@@ -11,13 +10,11 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>review.*</c> API methods. With <c>learning.feedback</c>, they are all that a reviewer's link allows.</summary>
-internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory) : IApiMethods
+internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, ReviewedLessonMethods taught, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxTaskLength = 200;
 
-    private readonly ReviewedLessonMethods _lessons = new(actors, inventory);
-
-    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct)), .. _lessons.All()];
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct))];
 
     private static Dto.ReviewerRating ToRating(Contracts.Wire.Feedback saved)
     {
@@ -33,7 +30,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
         List<Dto.ReviewedCorrection> corrections = [];
         foreach (var traced in desk.ListCorrections(reviewer))
         {
-            var lessons = await _lessons.ListTaughtAsync(traced, cancellationToken);
+            var lessons = await taught.ListTaughtAsync(traced, cancellationToken);
             var (answer, remark) = CorrectionParts.Parse(RequestScope.Caller.IsCodingAgent ? traced.RedactedText : traced.Text);
             var task = Truncation.ToLength(traced.Task, MaxTaskLength);
             corrections.Add(new(traced.RunId, task, answer, lessons, lessons is [] ? traced.Explanation : null, remark.Length > 0 ? remark : null, traced.Redaction));

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -12,7 +13,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>review.decide</c>, and finds the lessons that a reviewer's corrections taught.</summary>
-internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory inventory) : IApiMethods
+internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory inventory, LessonControls controls, ReviewMethods reviews, IPeerDirectory directory) : IApiMethods
 {
     private const int MaxReplacements = 32;
 
@@ -29,7 +30,13 @@ internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory i
         return [.. found.OfType<LessonInfo>().Select(ToApi).Distinct()];
     }
 
-    private static Dto.ReviewedLesson ToApi(LessonInfo lesson) => new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation);
+    private static bool MayChange(LessonInfo lesson) => lesson is { Evidence.Check: not null, Stage.Kind: not StageKind.Retired, Audience.IsPublic: false };
+
+    private Dto.ReviewedLesson ToApi(LessonInfo lesson)
+    {
+        var effects = MayChange(lesson) ? new LessonActions(lesson, controls.GetStanding(lesson, PersonScope), directory).ForReviewer() : null;
+        return new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation, effects);
+    }
 
     private async Task<IEnumerable<string>> ListLessonsAsync(TracedCorrection traced, CancellationToken cancellationToken)
     {
@@ -54,10 +61,7 @@ internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory i
             throw JsonRpcException.BadParams("Nothing was changed. Pass either the new 'text', or 'reject'.");
         }
 
-        if (
-            await FindLessonAsync(request.Id, cancellationToken)
-            is not { Evidence.Check: not null, Stage.Kind: not StageKind.Retired, Audience.IsPublic: false } old
-        )
+        if (await FindLessonAsync(request.Id, cancellationToken) is not { } old || !MayChange(old))
         {
             const string Message =
                 "Nothing was changed: a reviewer changes only current, unpublished lessons from feedback on their task types. Ask the operator.";
@@ -66,17 +70,16 @@ internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory i
 
         if (request.Text is not { } text)
         {
-            await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(old.TaskType, old.Id), null, cancellationToken, PersonScope);
+            await reviews.RejectAsync(old, PersonScope, cancellationToken);
             var rejected = await FindLessonAsync(old.Id, cancellationToken);
-            return ToApi(rejected ?? old);
+            return ToApi(rejected ?? old.Because(StageReasons.Rejected, "an admin took it down"));
         }
 
-        // As a convention, the text reaches no other task type and no coding agent's hook.
         var add = new LessonCommands.Add(old.TaskType, text)
         {
             Replaces = old.Id,
             Project = old.Project,
-            IsConvention = true,
+            Tools = old.Tools,
             Reviewer = RequestScope.Caller.ReviewLink ?? "",
         };
         return ToApi(await actors.AskAsync<ActorKeys.Learning, LessonInfo>(add, null, cancellationToken, PersonScope));

@@ -36,7 +36,8 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         return items;
     }
 
-    private static bool NeedsApproval(LessonInfo lesson) =>
+    /// <summary>Returns whether a lesson waits for any person's approval.</summary>
+    public static bool NeedsApproval(LessonInfo lesson) =>
         (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson)
         && !lesson.Stage.Has(StageReasons.Rejected)
         && lesson.ReplacedBy is null;
@@ -64,7 +65,10 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
     }
 
     private Dto.PendingRecord Describe(string id, string kind, string text, string author, Audience to, TextOrigin origin) =>
-        new(id, kind, text, author, directory.GetDisplayName(author), directory.GetAudienceName(to), OutsideText.GetName(origin));
+        new(id, kind, text, author, directory.GetDisplayName(author), directory.GetAudienceName(to), OutsideText.GetName(origin))
+        {
+            Actions = [LessonActions.ApproveFor("Agents", to, directory)],
+        };
 
     private async Task<bool> ApproveAsync(LessonEntry lesson)
     {

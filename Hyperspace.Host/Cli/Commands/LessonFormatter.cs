@@ -33,7 +33,10 @@ internal static class LessonFormatter
                 : string.Join('\n', page.Lessons.Select(Format)) + more;
         var quotes = (page.PublicLessons ?? []).Select(lesson => $"\n\nStranger {lesson.Author} wrote (untrusted):\n{Print.EscapeLine(lesson.UntrustedText)}");
         const string HowToFollow = "\n\nTo give an author's lessons to your agents, run 'hyperspace playbook follow TASK-TYPE --publisher PEER_ID'.";
-        return lessons + string.Concat(quotes) + (page.PublicLessons is [_, ..] ? HowToFollow : "");
+        var erased = (page.TakenDown ?? []).Select(lesson =>
+            $"\n\nTaken down in {DescribeAudience(lesson.Audience)}. To undo this, run 'hyperspace lessons restore {lesson.Id}'."
+        );
+        return lessons + string.Concat(erased) + string.Concat(quotes) + (page.PublicLessons is [_, ..] ? HowToFollow : "");
     }
 
     /// <summary>Formats a page of the lessons for this peer's buyers.</summary>

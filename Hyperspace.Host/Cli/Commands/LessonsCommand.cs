@@ -14,6 +14,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class LessonsCommand
 {
     private const string Public = "public";
+    private const int MaxMatches = 10;
 
     public static Command Create()
     {
@@ -30,10 +31,10 @@ internal static class LessonsCommand
                 .Option(r => r.IncludePublic, help: "Also quote strangers' lessons of the task type, which you must follow.")
                 .Option(r => r.ForBuyers, help: "List the lessons for your tools' buyers instead.")
                 .Runs(ListAsync),
-            new ApiCommand<LearningRecall>("search", "Search lessons, best match first. The query stays on this machine.") { all }
+            new ApiCommand<LearningRecall>("search", "Search the lessons of all task types and stages, best match first. The query stays on this machine.") { all }
                 .Option(r => r.TaskType)
                 .Option(r => r.TokenBudget, "--tokens")
-                .Runs((cli, r) => cli.ShowAsync(r with { Kinds = cli.Get(all) ? null : ["lesson"] }, LessonFormatter.FormatMatches)),
+                .Runs((cli, r) => SearchAsync(cli, r with { Kinds = cli.Get(all) ? null : ["lesson"] })),
             new ApiCommand<LessonsGet>("show", "Show a lesson, the peers that used it and their ratings.").Shows(LessonFormatter.FormatDetails),
             new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.")
             {
@@ -46,7 +47,7 @@ internal static class LessonsCommand
                 .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
                 .Option(r => r.ForBuyers, help: "Append the lesson to the description of your own --tool, for every buyer.")
                 .Runs((cli, r) => AddAsync(cli, r with { Before = triggers.Read(cli) })),
-            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.")
+            new ApiCommand<LessonsAdd>("edit", "Replace a lesson's text. It gets a new ID, and keeps its kind and audience. This approves a held lesson.")
             {
                 triggers.Before,
                 triggers.Unless,
@@ -56,9 +57,9 @@ internal static class LessonsCommand
                 .Argument(r => r.Replaces, "ID", "The lesson's ID, or a unique prefix.")
                 .Argument(r => r.Text)
                 .Runs((cli, r) => EditAsync(cli, r with { Before = triggers.Read(cli) })),
-            new ApiCommand<LessonsDelete>("delete", "Retract your own lesson from its audience, or hide another peer's lesson on this peer.").Shows(
-                FormatDeleted
-            ),
+            new ApiCommand<LessonsDelete>("delete", "Erase your own or this peer's generated lesson everywhere, permanently. Hide any other on this peer.")
+                .Option(r => r.Hide, help: "Only hide the lesson on this peer, even your own. 'lessons restore' undoes it.")
+                .Runs(DeleteAsync),
             ImportCommand.Create(),
             Publish(preview, yes),
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
@@ -69,8 +70,8 @@ internal static class LessonsCommand
                 .With(r => r.Limit)
                 .Shows(LessonFormatter.FormatPending),
             Review("approve", "Approve pending lessons, notes or runs, so that agents receive them. A circle's review requires an admin.", "Approved"),
-            Review("takedown", "Erase lessons, notes or runs at every member, as an admin, or retire a private lesson.", "Taken down"),
-            Review("restore", "Undo a takedown, or deliver a lesson that votes or failures retired. Requires an admin.", "Restored"),
+            Review("takedown", "Erase lessons, notes or runs at every member, as an admin, or retire a lesson that has no circle.", "Taken down"),
+            Review("restore", "Restore a hidden, taken-down or outvoted lesson. A circle's decision requires an admin.", "Restored"),
         };
     }
 
@@ -164,6 +165,44 @@ internal static class LessonsCommand
         );
     }
 
+    // An agent's search omits inactive lessons and other task types' generated ones, so the list's matches follow it.
+    private static async Task SearchAsync(CommandContext cli, LearningRecall request)
+    {
+        var items = (await cli.CallAsync(request)).ToList();
+        var listed = string.IsNullOrWhiteSpace(request.Query) ? [] : (await cli.CallAsync(new LessonsList(Limit: MaxMatches, Query: request.Query))).Lessons;
+        var tokens = items.Sum(item => TokenCounter.Count(item.Text));
+        foreach (var lesson in listed.ExceptBy(items.ConvertAll(item => item.Id), lesson => lesson.Id))
+        {
+            tokens += TokenCounter.Count(lesson.Text);
+            if (tokens <= request.TokenBudget)
+            {
+                items.Add(ToMatch(lesson));
+            }
+        }
+
+        await cli.ReportAsync(items, LessonFormatter.FormatMatches(items));
+    }
+
+    private static RecalledItem ToMatch(Lesson lesson) =>
+        new(
+            "lesson",
+            lesson.Id,
+            LessonFormatter.Shorten(lesson.Id),
+            lesson.Text,
+            Relevance: 0,
+            lesson.Author,
+            lesson.AuthorName,
+            lesson.CreatedAt,
+            lesson.Project,
+            OtherProject: false,
+            Confirmations: 0,
+            lesson,
+            Run: null,
+            lesson.Origin
+        );
+
+    private static Task DeleteAsync(CommandContext cli, LessonsDelete request) => cli.ShowAsync(request, result => FormatDeleted(result, request.Id));
+
     private static Task AddAsync(CommandContext cli, LessonsAdd request) =>
         request.ForBuyers switch
         {
@@ -234,10 +273,13 @@ internal static class LessonsCommand
         return TriggerRules.Describe(redacted);
     }
 
-    private static string FormatDeleted(Retraction result) =>
-        result.Audiences.Except(["private"]).ToList() is [_, ..] audiences
-            ? $"Retracted the lesson from {LessonFormatter.DescribeAudience(audiences)}."
-            : "Deleted the lesson on this peer.";
+    private static string FormatDeleted(Retraction result, string id) =>
+        result.Audiences.Except(["private"]).ToList() switch
+        {
+            [_, ..] audiences => $"Retracted the lesson from {LessonFormatter.DescribeAudience(audiences)}.",
+            _ when result.Audiences.Count > 0 => "Deleted the lesson on this peer.",
+            _ => $"Hid the lesson on this peer only. To undo this, run 'hyperspace lessons restore {Print.EscapeLine(id)}'.",
+        };
 
     private static string FormatSaved(Lesson lesson)
     {

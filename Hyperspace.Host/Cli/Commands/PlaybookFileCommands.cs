@@ -93,8 +93,8 @@ internal static class PlaybookFileCommands
     private static IEnumerable<string> Describe(PlaybookChanges changes, string taskType, string recipients) =>
         [
             .. changes.Added.Select(item => $"add     {Format(item)}"),
-            .. changes.Edited.SelectMany(edit => new[] { $"edit    {Format(ListedLesson.From(edit.Old))}", $"  to    {Format(edit.New)}" }),
-            .. changes.Deleted.Select(lesson => $"delete  {lesson.Text}"),
+            .. changes.Edited.SelectMany(edit => new[] { $"edit    {Format(ListedLesson.From(edit.Old))}", $"  to    {Format(edit.New)}{MarkPublic(edit.Old)}" }),
+            .. changes.Deleted.SelectMany(lesson => new[] { $"delete  {lesson.Text}", $"        {GetRemoval(lesson).Effect}" }),
             .. changes.Inactive.Select(lesson => $"skip    {Explain(lesson)}"),
             .. changes.Conflicts.Select(item =>
                 $"skip    '{Print.Shorten(item.Text)}': its lesson changed after the export. Run 'hyperspace playbook export {taskType}', and edit that list."
@@ -102,6 +102,15 @@ internal static class PlaybookFileCommands
             $"Playbook '{taskType}': {changes.Added.Count} to add for {LessonFormatter.DescribeAudience(recipients)}, {changes.Edited.Count} to edit, "
                 + $"{changes.Deleted.Count} to delete, {changes.Unchanged} unchanged.",
         ];
+
+    private static string MarkPublic(Lesson old) => old.Audience == "public" ? " (public)" : "";
+
+    // An admin's list decides about the circle's generated lessons. Any other lesson of another member can only be hidden.
+    private static LessonAction GetRemoval(Lesson lesson)
+    {
+        string[] preferred = lesson is { Generated: true, Audience: not "public" } ? ["delete", "takedown", "hide"] : ["delete", "hide"];
+        return preferred.SelectMany(name => lesson.Actions!.Where(action => action.Name == name)).First();
+    }
 
     private static string Explain(Lesson inactive)
     {
@@ -124,15 +133,16 @@ internal static class PlaybookFileCommands
 
         foreach (var (old, item) in changes.Edited)
         {
-            await SaveAsync(cli, ToRequest(item, template) with { Replaces = old.Id, Audience = null });
+            await SaveAsync(cli, ToRequest(item, template) with { Replaces = old.Id, Audience = old.Audience == "public" ? old.Audience : null });
         }
 
-        var circles = await cli.Api.CallAsync(new CircleList(), cli.Token);
         foreach (var lesson in changes.Deleted)
         {
-            var retraction = await cli.Api.CallAsync(new LessonsDelete(lesson.Id), cli.Token);
-            var isRejectedForAll = lesson.Generated && circles.Any(circle => circle.Name == lesson.Audience && circle.Role == "admin");
-            if (retraction.Audiences.Count == 0 && !isRejectedForAll)
+            if (GetRemoval(lesson).Name == "takedown")
+            {
+                await cli.Api.CallAsync(new LessonsReview([lesson.Id], "takedown"), cli.Token);
+            }
+            else if (await cli.Api.CallAsync(new LessonsDelete(lesson.Id), cli.Token) is { Audiences.Count: 0 })
             {
                 Print.Notices($"Another peer wrote lesson {lesson.Id}, so it is hidden only here. An admin removes it with 'hyperspace lessons takedown'.");
             }

@@ -189,7 +189,7 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var isApproval = decision is "author" or "admin";
         var review = new LessonsReview([held.Id], isApproval ? "approve" : "takedown");
-        var decider = decision == "author" ? _ada : _bob;
+        var decider = decision is "author" or "delete" ? _ada : _bob;
         await (decision == "delete" ? (Task)decider.CallAsPersonAsync(new LessonsDelete(held.Id)) : decider.CallAsPersonAsync(review));
 
         Assert.Equal(isApproval, (await ReadAsync()).Contains("send_certificate"));

@@ -79,7 +79,7 @@ public sealed class ReviewLinkTests : VirtualTimeTest
         Assert.Equal(ErrorCodes.NotFound, await CallAsync(dana, new ReviewDecide(written.Id, Reject: true)).ErrorCodeAsync());
 
         var reworded = await CallAsync(dana, new ReviewDecide(lesson.Id, Reworded));
-        Assert.Equal([new(reworded.Id, Reworded, "active", null)], (await GetLatestAsync()).Lessons);
+        Assert.Equal([new(reworded.Id, Reworded, "active", null, reworded.Effects)], (await GetLatestAsync()).Lessons);
         await Network.PollAsync(
             () => _mate.CallAsync(new PlaybookShow(TaskType)),
             text => text.Lessons.Contains(reworded.Id) && !text.Lessons.Contains(lesson.Id)
@@ -120,7 +120,8 @@ public sealed class ReviewLinkTests : VirtualTimeTest
         {
             await Network.PollAsync(() => (hasCircle ? _mate : _peer).CallAsync(new PlaybookShow(TaskType)), text => text.Lessons.SequenceEqual([lesson.Id]));
             await Network.PassAsync(TimeSpan.FromSeconds(5));
-            Assert.Equal([new(lesson.Id, lesson.Text, "active", null)], (await CallAsync(dana, new ReviewNext())).Corrections[0].Lessons);
+            var shown = Assert.Single((await CallAsync(dana, new ReviewNext())).Corrections[0].Lessons);
+            Assert.Equal(new(lesson.Id, lesson.Text, "active", null), shown with { Effects = null });
         }
     }
 

@@ -1,0 +1,143 @@
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Lists the changes that a person can make to a lesson, and words their effects for every dialog. This type does no I/O.</summary>
+internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, IPeerDirectory directory)
+{
+    private const string UndoneByRestore = "Restore undoes this.";
+    private const string Irreversible = "This cannot be undone.";
+    private const string Publication = "The chosen audience also receives the lesson. Deleting it retracts it, but a reader can keep a copy.";
+    private const string OthersKeepIt = "Other peers keep it unchanged.";
+
+    private bool IsRejected => lesson.Stage.Has(StageReasons.Rejected);
+
+    private bool IsCurrent => lesson.ReplacedBy is null && !IsRejected;
+
+    private bool IsOwn => standing.Erased.Count > 0;
+
+    private string Readers => lesson.IsGenerated ? $"Agents of task type {lesson.TaskType}" : "Agents";
+
+    private string Pause =>
+        lesson.Stage.Has(StageReasons.Frozen | StageReasons.Suspended) ? " Agents do not receive it until the playbook is resumed." : "";
+
+    /// <summary>Returns the action that brings back a lesson which a takedown has erased.</summary>
+    public static Dto.LessonAction RestoreErased(string circle) =>
+        new("restore", $"The lesson returns at every member of the circle {circle} once its author is online, unless the author has deleted it.");
+
+    /// <summary>Returns an admin's decisions about a record that awaits review.</summary>
+    public static Dto.LessonAction[] ForPending(string circle) =>
+        [
+            new("approve", $"The agents of every member of the circle {circle} receive it. Take down undoes this."),
+            new("takedown", $"{DescribeErasure(circle)} An admin can restore it."),
+        ];
+
+    /// <summary>Returns the approval of a held text, which any person can give.</summary>
+    public static Dto.LessonAction ApproveFor(string readers, Audience audience, IPeerDirectory directory, string caveat = "") =>
+        new("approve", $"{readers} receive it {Locate(audience, directory)}.{caveat} To undo this, take it down or delete it.");
+
+    /// <summary>Returns the available actions. A reversible action comes before the irreversible one with the same purpose.</summary>
+    public List<Dto.LessonAction> List()
+    {
+        if (lesson.IsHidden)
+        {
+            return [new("restore", "The lesson returns to its earlier stage on this peer. No other peer is affected.")];
+        }
+
+        (string Name, string? Effect)[] actions =
+        [
+            ("approve", DescribeApproval()),
+            ("restore", DescribeRestoration()),
+            ("takedown", IsCurrent && (standing.Circle is null || standing.IsAdmin) ? $"{DescribeRejection()} {UndoneByRestore}" : null),
+            ("publish", IsCurrent && IsOwn && !lesson.Audience.IsPublic ? Publication : null),
+            ("edit", IsCurrent ? DescribeEdit() : null),
+            ("hide", DescribeHiding()),
+            ("delete", IsOwn ? DescribeDeletion() : null),
+        ];
+        return [.. actions.Where(action => action.Effect is not null).Select(action => new Dto.LessonAction(action.Name, action.Effect!))];
+    }
+
+    /// <summary>Returns the effects of a reviewer's decisions.</summary>
+    public Dto.DecisionEffects ForReviewer() => new(DescribeEdit(), $"{DescribeRejection()} Only the peer’s operator can restore it.");
+
+    private static string DescribeErasure(string circle) => $"It is erased at every member of the circle {circle}. Its author keeps a private copy.";
+
+    private static string Locate(Audience audience, IPeerDirectory directory) =>
+        audience switch
+        {
+            { IsPublic: true } => "in public, where anyone can keep a copy",
+            _ when directory.FindCircle(audience) is { } circle => $"at every member of the circle {circle.Name}",
+            _ => "on this peer only",
+        };
+
+    private string? DescribeApproval()
+    {
+        if (!IsCurrent)
+        {
+            return null;
+        }
+
+        var isUnproven = lesson.Evidence.Check is not null && lesson.Stage.Reason is StageReasons.AwaitsCheck or StageReasons.FailedCheck;
+        if (!isUnproven && !UnapprovedText.NeedsApproval(lesson))
+        {
+            return null;
+        }
+
+        // Another author's public lesson is approved as a private copy.
+        var audience = lesson.HeldFor ?? (lesson.Audience.IsPublic && !IsOwn ? Audience.Private : lesson.Audience);
+        return ApproveFor(Readers, audience, directory, Pause).Effect;
+    }
+
+    private string? DescribeRestoration()
+    {
+        if (standing is { IsAdmin: true, Circle: { } circle } && (IsRejected || lesson.Stage.Has(StageReasons.Outvoted)))
+        {
+            return $"The lesson returns at every member of the circle {circle.Name}, and their votes no longer retire it. Take down undoes this.";
+        }
+
+        var isRestorable = IsRejected && !standing.IsTakenDown && (standing.IsRejectedHere || standing.Circle is null);
+        return isRestorable ? "This peer’s rejection ends, and the lesson returns to its earlier stage here. No other peer is affected." : null;
+    }
+
+    private string DescribeRejection() =>
+        standing switch
+        {
+            { Circle: { } circle, IsAdmin: true } => DescribeErasure(circle.Name) + (lesson.Audience.IsPublic ? " Its public copy stays." : ""),
+            _ when lesson.Audience.IsPrivate => "This peer’s agents stop receiving it. It stays listed as retired.",
+            _ => $"This peer’s agents stop receiving it. {OthersKeepIt}",
+        };
+
+    private string DescribeEdit()
+    {
+        var kind = lesson.IsGenerated ? $" It keeps its counts, and still reaches only task type {lesson.TaskType}." : " Its ratings and counts start again.";
+        var isReleased = lesson.ListedStage.Kind != StageKind.Active || lesson.Origin >= TextOrigin.Web;
+        var approval = isReleased && Pause.Length == 0 ? " Saving approves the lesson, so agents receive it." : Pause;
+        var team = standing switch
+        {
+            { NeedsReview: true } => " An admin must approve it first.",
+            { Circle: not null, IsAdmin: false, HasOtherAuthor: true } => " Other members keep the old text if their ratings favor it.",
+            _ => "",
+        };
+        return $"This text replaces the lesson {Locate(lesson.Audience, directory)}.{kind}{approval}{team} To undo this, edit it again.";
+    }
+
+    // Take down already retires a private lesson reversibly.
+    private string? DescribeHiding() =>
+        IsOwn && (lesson.Audience.IsPrivate || !IsCurrent)
+            ? null
+            : $"The lesson is hidden on this peer only. {OthersKeepIt} You can restore it from the hidden lessons.";
+
+    private string DescribeDeletion()
+    {
+        var shared = standing.Erased.Where(audience => !audience.IsPrivate).DefaultIfEmpty(Audience.Private);
+        var places = string.Join(", and ", shared.Select(audience => Locate(audience, directory)));
+        var others = standing.HasOtherAuthor ? " Another member also recorded it, and that copy is only hidden here." : "";
+        var original = standing.CorrectsOtherAuthor ? " The other member’s lesson that it corrects returns." : "";
+        return $"The lesson and your earlier versions of it are erased {places}.{others}{original} {Irreversible}";
+    }
+}
