@@ -1,11 +1,15 @@
-import { useEffect } from 'preact/hooks'
-import type { Lesson, LessonCheck } from '../../../../sdk/typescript/src/api'
-import { Audience, Card, LessonText, Peer, QueryResult, Status, When } from '../components'
+import { useEffect, useState } from 'preact/hooks'
+import type { Circle, Lesson, LessonCheck } from '../../../../sdk/typescript/src/api'
+import { Card, Empty, LessonText, Peer, QueryResult, When } from '../components'
 import { useQuery } from '../data'
 import { number } from '../format'
 import { peer } from '../peer'
 import { Counts } from './evidence'
-import { Lessons, Origin } from './lessons'
+import { Lessons } from './lessons'
+import { LessonActions, useDialog } from './lessons/actions'
+import { Conflicts } from './lessons/conflicts'
+import { Explanation, Ratings, Stage } from './lessons/item'
+import { Origin, shortId } from './lessons/labels'
 import { RunLink, RunList } from './runs'
 
 const pollInterval = 5000
@@ -14,40 +18,70 @@ const pollInterval = 5000
 export function LessonPages({ rest }: { rest: string[] }) {
   const [page, name = ''] = rest
   useEffect(() => void scrollTo(0, 0), [page, name])
-  return page === 'show' ? <LessonPage id={name} /> : <Lessons rest={rest} />
+  const circles = useQuery(() => peer.circle.list()).data?.filter(circle => circle.role !== 'removed') ?? []
+  return page === 'show' ? <LessonPage id={name} circles={circles} /> : <Lessons rest={rest} circles={circles} />
 }
 
-function LessonPage({ id }: { id: string }) {
+function LessonPage({ id, circles }: { id: string; circles: Circle[] }) {
   const query = useQuery(() => peer.lessons.get({ id }), id, pollInterval)
+  const [redacted, setRedacted] = useState<string | null>()
+  const [dialog, open] = useDialog(saved => {
+    setRedacted(saved?.redacted)
+    if (saved && saved.id !== id) location.replace(`#/lessons/show/${saved.id}`)
+    else query.refresh()
+  })
+  const link = (other: string) => <dd><a href={`#/lessons/show/${other}`}>Lesson {shortId(other)}</a></dd>
   return (
-    <QueryResult of={query}>
-      {lesson => (
-        <>
-          <div class={lesson.check && 'columns wide-left'}>
-            <Card title={`Lesson ${lesson.id.slice(0, 8)}`} note={<a href="#/lessons">All lessons</a>}>
-              <ul class="lessons">
-                <li>
-                  <div>
-                    <p><LessonText of={lesson.text} /></p>
-                    <small><Status of={lesson.status} /><Audience of={lesson.audience} />{lesson.evidence && !lesson.check && <Counts of={lesson.evidence} />}</small>
-                  </div>
-                </li>
-              </ul>
-              <dl class="facts">
-                <dt>Trigger</dt>
-                <dd>{lesson.stops?.replaceAll(/`([^`]+)`/g, '“$1”')}</dd>
-                <dt>Source</dt>
-                <Source of={lesson} />
-                {lesson.explanation && <><dt>Not delivered because</dt><dd>{lesson.explanation}. <a href={`#/lessons/${lesson.status}/${encodeURIComponent(lesson.taskType)}`}>Review it</a></dd></>}
-                {lesson.replacedBy && <><dt>Replaced by</dt><dd><a href={`#/lessons/show/${lesson.replacedBy}`}>Lesson {lesson.replacedBy.slice(0, 8)}</a></dd></>}
-              </dl>
-            </Card>
-            {lesson.check && <Check of={lesson.check} taskType={lesson.taskType} />}
-          </div>
-          {lesson.generated && <RunList key={id} title="Runs that received it, or that it would have changed" filter={{ lesson: lesson.id }} />}
-        </>
+    <>
+      {query.error ? (
+        <Card title={`Lesson ${shortId(id)}`} note={<a href="#/lessons">All lessons</a>}>
+          <Empty title="The lesson is not on this peer">
+            It may have been erased. After a takedown, an admin can restore it from the <a href="#/lessons?status=retired">retired lessons</a>.
+          </Empty>
+          <details>
+            <summary>The peer’s answer</summary>
+            <p class="error">{query.error}</p>
+          </details>
+        </Card>
+      ) : (
+        <QueryResult of={query}>
+          {lesson => (
+            <>
+              <div class={lesson.check && 'columns wide-left'}>
+                <Card title={`Lesson ${shortId(lesson.id)}`} note={<a href="#/lessons">All lessons</a>}>
+                  {redacted && <p class="warn" role="status">{redacted}</p>}
+                  <ul class="lessons">
+                    <li>
+                      <div>
+                        <p><LessonText of={lesson.text} /></p>
+                        <small><Stage of={lesson} />{lesson.evidence && !lesson.check && <Counts of={lesson.evidence} />}</small>
+                        <Ratings of={lesson} />
+                        <Explanation of={lesson} />
+                        <Conflicts of={lesson} open={open} />
+                      </div>
+                      <LessonActions of={lesson} circles={circles} open={open} />
+                    </li>
+                  </ul>
+                  <dl class="facts lesson-facts">
+                    <dt>Task type</dt>
+                    <dd>{lesson.taskType}</dd>
+                    <dt>Trigger</dt>
+                    <dd>{lesson.stops?.replaceAll(/`([^`]+)`/g, '“$1”')}</dd>
+                    <dt>Source</dt>
+                    <Source of={lesson} />
+                    {lesson.rewords && <><dt>Earlier wording</dt>{link(lesson.rewords)}</>}
+                    {lesson.replacedBy && <><dt>Replaced by</dt>{link(lesson.replacedBy)}</>}
+                  </dl>
+                </Card>
+                {lesson.check && <Check of={lesson.check} taskType={lesson.taskType} />}
+              </div>
+              {lesson.generated && lesson.status !== 'hidden' && <RunList key={id} title="Runs that received it, or that it would have changed" filter={{ lesson: lesson.id }} />}
+            </>
+          )}
+        </QueryResult>
       )}
-    </QueryResult>
+      {dialog}
+    </>
   )
 }
 
@@ -69,8 +103,8 @@ const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
     <dl class="figures">
       <div><dt>For</dt><dd>{number(of.for)}</dd></div>
       <div><dt>Against</dt><dd>{number(of.against)}</dd></div>
-      <div><dt>Members</dt><dd>{number(of.peers)}</dd></div>
+      <div><dt>Members with runs</dt><dd>{number(of.peers)}</dd></div>
     </dl>
-    <p>Each member counts its own runs. A lesson needs the support of most of its latest nine.</p>
+    <p>Each member counts its own runs. Unless a person approves a lesson, most of its latest nine runs must support it.</p>
   </Card>
 )

@@ -36,7 +36,8 @@ function State({ of: playbook }: { of: PlaybookStatus }) {
       {lessons('active', count(playbook.active, 'active lesson'))}
       {playbook.candidates > 0 && lessons('candidate', count(playbook.candidates, 'candidate'))}
       {playbook.held > 0 && lessons('held', `${number(playbook.held)} held`)}
-      <span>{count(playbook.progress.rated, 'rated run')}, {number(playbook.progress.unread)} unread</span>
+      {playbook.verdict === 'harm' && lessons('retired', 'suspended lessons')}
+      <span>{count(playbook.progress.rated, 'rated run')} on this peer, {number(playbook.progress.unread)} unread</span>
       <span>{number(Math.round(playbook.share * 1000) / 10)} % held out</span>
     </small>
   )
@@ -74,12 +75,12 @@ export function Playbook({ of: playbook, refresh }: { of: PlaybookStatus; refres
       )}
       {action === 'Freeze' && (
         <Confirm {...dialog} title={`Freeze the playbook of ${taskType}?`} action={action} submit={() => peer.playbook.freeze({ taskType })}>
-          Agents keep the current lessons at every member. Later lessons wait until you resume.
+          Agents keep the current lessons, on this peer and at every member of its circle. Later lessons are held. Resume undoes this.
         </Confirm>
       )}
       {action === 'Resume' && (
         <Confirm {...dialog} title={`Resume the playbook of ${taskType}?`} action={action} submit={() => peer.playbook.resume({ taskType })}>
-          Agents receive its lessons at every member, and a new comparison starts. After a suspension, take down the wrong lessons first.
+          Agents receive its lessons, including those that the freeze held, on this peer and at every member of its circle. A new comparison starts, and the earlier one cannot be continued. After a suspension, take down the wrong lessons first.
         </Confirm>
       )}
     </Card>

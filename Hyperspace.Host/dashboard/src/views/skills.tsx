@@ -3,6 +3,7 @@ import type { SkillInfo } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, Empty, Peer, QueryResult } from '../components'
 import { useQuery } from '../data'
 import { peer } from '../peer'
+import { useFilter } from '../route'
 
 interface Action {
   label: string
@@ -35,7 +36,7 @@ function Files({ skill, onClose }: { skill: SkillInfo; onClose(): void }) {
           </>
         )}
       </QueryResult>
-      <button onClick={onClose}>Close</button>
+      <footer><button onClick={onClose}>Close</button></footer>
     </Dialog>
   )
 }
@@ -44,27 +45,28 @@ export function Skills() {
   const page = useQuery(() => peer.skills.list({}), 0, 5000)
   const circles = useQuery(() => peer.circle.list()).data ?? []
   const self = useQuery(() => peer.node.info()).data?.peerId
-  const [filter, setFilter] = useState('')
+  const [filter, setFilter] = useFilter('query')
   const [shown, setShown] = useState<SkillInfo>()
   const [action, setAction] = useState<Action>()
+  const matches = (skill: SkillInfo) => `${skill.name} ${skill.description}`.toLowerCase().includes(filter.toLowerCase())
 
   function getActions({ name, version, key, status, folders, author, audience, approved }: SkillInfo): Omit<Action, 'subject'>[] {
     if (status === 'local') {
-      return circles.map(circle => ({ label: `Share with ${circle.name}`, text: `The members receive every file in ${folders[0]}.`, run: () => peer.skills.add({ path: folders[0]!, audience: circle.name }) }))
+      return circles.map(circle => ({ label: `Share with ${circle.name}`, text: `Every member of ${circle.name} receives every file in ${folders[0]}. Remove erases the shared version again.`, run: () => peer.skills.add({ path: folders[0]!, audience: circle.name }) }))
     }
     const isAdmin = status !== 'withdrawn' && circles.some(circle => circle.name === audience && circle.role === 'admin')
     const install = async () => {
       const { diff } = await peer.skills.install({ name: version })
-      return diff && { label: 'Approve and install', subject: name, text: 'Your agents may run this content.', diff, run: () => peer.skills.install({ name: version, approve: version }) }
+      return diff && { label: 'Approve and install', subject: name, text: 'This machine’s agents may run this content. Uninstall removes it again.', diff, run: () => peer.skills.install({ name: version, approve: version }) }
     }
     return [
       folders.length > 0
-        ? { label: 'Uninstall', text: 'Files that you edited stay.', run: () => peer.skills.remove({ name, uninstallOnly: true }) }
-        : status !== 'pending' && { label: 'Install', text: 'Your coding agents load the skill in their next session. Executable content is shown first.', run: install },
-      isAdmin && !approved && { label: 'Approve', text: 'Members who follow the circle receive this version.', run: () => peer.lessons.review({ ids: [version], decision: 'approve' }) },
+        ? { label: 'Uninstall', text: 'The skill is removed from this machine only. Files that you edited stay.', run: () => peer.skills.remove({ name, uninstallOnly: true }) }
+        : status !== 'pending' && { label: 'Install', text: 'This machine’s coding agents load the skill in their next session. Executable content is shown first. Uninstall undoes this.', run: install },
+      isAdmin && !approved && { label: 'Approve', text: `The members of ${audience} who follow the circle receive this version. Take down erases it again.`, run: () => peer.lessons.review({ ids: [version], decision: 'approve' }) },
       author === self
-        ? { label: 'Remove', danger: true, text: 'Your versions with this name are erased for every audience.', run: () => peer.skills.remove({ name }) }
-        : isAdmin && { label: 'Take down', danger: true, text: 'All versions are erased at every member.', run: () => peer.lessons.review({ ids: [key], decision: 'takedown' }) },
+        ? { label: 'Remove', danger: true, text: 'Your versions with this name are erased for every audience, and the skill is uninstalled here. This cannot be undone. The folder from which you shared it stays.', run: () => peer.skills.remove({ name }) }
+        : isAdmin && { label: 'Take down', danger: true, text: `All versions are erased at every member of ${audience}. To undo this, an admin runs: hyperspace lessons restore ${key}`, run: () => peer.lessons.review({ ids: [key], decision: 'takedown' }) },
     ].filter(item => item !== false)
   }
 
@@ -75,7 +77,7 @@ export function Skills() {
         {circles.map(({ name }) => {
           const stop = page.data?.following.includes(name) ?? false
           const label = stop ? 'Unfollow' : 'Follow'
-          const text = stop ? 'Installed skills stay.' : 'Approved skills are installed, updated and taken down automatically. Executable content waits for your approval.'
+          const text = stop ? 'This machine gets no more updates. Installed skills stay. Follow undoes this.' : 'Approved skills are installed, updated and taken down on this machine automatically. Executable content waits for your approval. Unfollow ends this.'
           return <button key={name} onClick={() => setAction({ label, subject: name, text, run: () => peer.skills.follow({ audience: name, stop }) })}>{label} {name}</button>
         })}
       </div>
@@ -83,9 +85,11 @@ export function Skills() {
         {({ skills }) =>
           skills.length === 0 ? (
             <Empty title="No skills yet">To share one, run <code>hyperspace skills add FOLDER</code>.</Empty>
+          ) : !skills.some(matches) ? (
+            <Empty title="No matching skills" />
           ) : (
             <ul class="notes skills">
-              {skills.filter(skill => `${skill.name} ${skill.description}`.toLowerCase().includes(filter.toLowerCase())).map(skill => (
+              {skills.filter(matches).map(skill => (
                 <li key={skill.id + skill.version}>
                   <div>
                     <strong>{skill.name}</strong>

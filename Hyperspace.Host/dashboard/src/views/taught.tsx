@@ -3,10 +3,13 @@ import type { ReviewedLesson } from '../../../../sdk/typescript/src/api'
 import { Confirm, Dialog, type DialogProps, Field, Form, LessonText, Status } from '../components'
 import { peer } from '../peer'
 
+const reach = 'An active lesson goes with any customer’s task.'
+
 /** A lesson that a correction taught, with the reviewer's actions. */
 export function TaughtLesson({ of: lesson, onChanged }: { of: ReviewedLesson; onChanged(): void }) {
   const [action, setAction] = useState<'approve' | 'reword' | 'reject'>()
   const dialog = { onClose: () => setAction(undefined), onDone: () => (setAction(undefined), onChanged()) }
+  const { effects } = lesson
   return (
     <div class="taught">
       <p>
@@ -15,23 +18,23 @@ export function TaughtLesson({ of: lesson, onChanged }: { of: ReviewedLesson; on
       <small>
         <Status of={lesson.status} />
         {lesson.explanation && <span>because {lesson.explanation}</span>}
-        {lesson.status === 'held' && (
+        {effects && lesson.status !== 'active' && (
           <button class="plain" onClick={() => setAction('approve')}>
             Approve
           </button>
         )}
-        {lesson.status !== 'retired' && (
+        {effects && (
           <button class="plain" onClick={() => setAction('reword')}>
             Reword
           </button>
         )}
-        {lesson.status !== 'retired' && (
+        {effects && (
           <button class="plain" onClick={() => setAction('reject')}>
             Reject
           </button>
         )}
       </small>
-      {action === 'approve' && (
+      {effects && action === 'approve' && (
         <Confirm
           title="Approve the lesson"
           action="Approve"
@@ -39,11 +42,11 @@ export function TaughtLesson({ of: lesson, onChanged }: { of: ReviewedLesson; on
           submit={() => peer.review.decide({ id: lesson.id, text: lesson.text })}
           {...dialog}
         >
-          Agents and workers then receive it with any customer’s task.
+          {`${effects.reword} ${reach}`}
         </Confirm>
       )}
-      {action === 'reword' && <Reword lesson={lesson} {...dialog} />}
-      {action === 'reject' && (
+      {effects && action === 'reword' && <Reword lesson={lesson} effect={effects.reword} {...dialog} />}
+      {effects && action === 'reject' && (
         <Confirm
           title="Reject the lesson"
           action="Reject"
@@ -52,19 +55,19 @@ export function TaughtLesson({ of: lesson, onChanged }: { of: ReviewedLesson; on
           submit={() => peer.review.decide({ id: lesson.id, reject: true })}
           {...dialog}
         >
-          This peer’s agents stop receiving it, and so do the circle’s if this peer is an admin. Only the operator can restore it.
+          {effects.reject}
         </Confirm>
       )}
     </div>
   )
 }
 
-function Reword({ lesson, onClose, onDone }: DialogProps & { lesson: ReviewedLesson }) {
+function Reword({ lesson, effect, onClose, onDone }: DialogProps & { lesson: ReviewedLesson; effect: string }) {
   const [text, setText] = useState(lesson.text)
   return (
     <Dialog title="Reword the lesson" onClose={onClose}>
       <Form action="Save" submit={() => peer.review.decide({ id: lesson.id, text })} onDone={onDone} onCancel={onClose}>
-        <Field label="Lesson" hint="Saving approves it. Agents receive your wording with any customer’s task.">
+        <Field label="Lesson" hint={`${effect} ${reach}`}>
           {id => <textarea id={id} rows={4} required autofocus value={text} onInput={e => setText(e.currentTarget.value)} />}
         </Field>
       </Form>
