@@ -42,7 +42,8 @@ public sealed class LessonControls
     }
 
     /// <summary>Returns a lesson's standing in a scope.</summary>
-    public LessonStanding GetStanding(LessonInfo lesson, ProjectScope scope) => _view.Read(state =>
+    public LessonStanding GetStanding(LessonInfo lesson, ProjectScope scope) =>
+        _view.Read(state =>
         {
             var policy = new LessonAudiencePolicy(state, _access, scope);
             var deletion = new LessonDeletion(lesson.TaskType, state, scope, new(lesson.TaskType, state, scope, policy));

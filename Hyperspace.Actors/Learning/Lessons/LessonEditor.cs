@@ -335,10 +335,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
 
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
-        var plain = plainIds
-            .SelectMany(GetOwn)
-            .Where(own => audiences.Contains(own.Audience) && !IsProtected(own.LessonId))
-            .Select(own => own.LessonId);
+        var plain = plainIds.SelectMany(GetOwn).Where(own => audiences.Contains(own.Audience) && !IsProtected(own.LessonId)).Select(own => own.LessonId);
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         // A private rewording lists them all, because it keeps their counts.

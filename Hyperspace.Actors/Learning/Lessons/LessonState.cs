@@ -702,10 +702,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private bool IsCorrectedByUser(SignedLesson report) =>
         SelectReports(Get(ReplacesKey + report.LessonId))
             .Exists(correction =>
-                correction.Audience == report.Audience
-                && IsOwn(correction)
-                && !AwaitsReview(correction)
-                && !PlaybookSections.IsRevision(correction.Lesson!)
+                correction.Audience == report.Audience && IsOwn(correction) && !AwaitsReview(correction) && !PlaybookSections.IsRevision(correction.Lesson!)
             );
 
     private bool IsRetractedElsewhere(SignedLesson report) => Get(report.LessonId).Exists(other => Retracts(other, report));

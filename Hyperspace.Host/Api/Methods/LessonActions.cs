@@ -21,10 +21,12 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
 
     private bool IsOwn => standing.Erased.Count > 0;
 
+    // Publishing would also approve a lesson that is out of use.
+    private bool IsPublishable => IsOwn && lesson is { ListedStage.Kind: StageKind.Active, Audience.IsPublic: false };
+
     private string Readers => lesson.IsGenerated ? $"Agents of task type {lesson.TaskType}" : "Agents";
 
-    private string Pause =>
-        lesson.Stage.Has(StageReasons.Frozen | StageReasons.Suspended) ? " Agents do not receive it until the playbook is resumed." : "";
+    private string Pause => lesson.Stage.Has(StageReasons.Frozen | StageReasons.Suspended) ? " Agents do not receive it until the playbook is resumed." : "";
 
     /// <summary>Returns the action that brings back a lesson which a takedown has erased.</summary>
     public static Dto.LessonAction RestoreErased(string circle) =>
@@ -34,7 +36,7 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
     public static Dto.LessonAction[] ForPending(string circle) =>
         [
             new("approve", $"The agents of every member of the circle {circle} receive it. Take down undoes this."),
-            new("takedown", $"{DescribeErasure(circle)} An admin can restore it."),
+            new("takedown", $"{DescribeErasure(circle)} To undo this, an admin passes its ID to 'hyperspace lessons restore'."),
         ];
 
     /// <summary>Returns the approval of a held text, which any person can give.</summary>
@@ -54,7 +56,7 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
             ("approve", DescribeApproval()),
             ("restore", DescribeRestoration()),
             ("takedown", IsCurrent && (standing.Circle is null || standing.IsAdmin) ? $"{DescribeRejection()} {UndoneByRestore}" : null),
-            ("publish", IsCurrent && IsOwn && !lesson.Audience.IsPublic ? Publication : null),
+            ("publish", IsPublishable ? Publication : null),
             ("edit", IsCurrent ? DescribeEdit() : null),
             ("hide", DescribeHiding()),
             ("delete", IsOwn ? DescribeDeletion() : null),

@@ -155,7 +155,8 @@ internal sealed class LessonResults(
     private bool IsBy(LessonInfo lesson, string author) =>
         author == lesson.Author || author == (lesson.Reviewer.Length > 0 ? lesson.Reviewer : directory.GetDisplayName(lesson.Author));
 
-    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(controls.GetWordings(entry.Lesson).SelectMany(id => outcomes.GetCounts(entry with { Id = id }, directory.GetRequestScope())));
+    private Dto.EvidenceCounts Count(LessonEntry entry) =>
+        LessonStats.Sum(controls.GetWordings(entry.Lesson).SelectMany(id => outcomes.GetCounts(entry with { Id = id }, directory.GetRequestScope())));
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {
@@ -198,9 +199,7 @@ internal sealed class LessonResults(
     {
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
         var all =
-            request.Status == Hidden
-                ? await controls.ListHiddenAsync(actors.Scope, cancellationToken)
-                : await GetAllAsync(request.TaskType, cancellationToken);
+            request.Status == Hidden ? await controls.ListHiddenAsync(actors.Scope, cancellationToken) : await GetAllAsync(request.TaskType, cancellationToken);
         var matches = Filter(all, request, audience);
         IEnumerable<LessonEntry> ordered = Sort(matches, request.Sort)
             .ThenByDescending(entry => entry.CreatedAt)

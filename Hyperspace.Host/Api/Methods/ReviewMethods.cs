@@ -151,7 +151,13 @@ internal sealed class ReviewMethods(
         );
 
     /// <summary>Signs this peer's votes and the circles' rulings. Returns whether no other member has received a ruling yet.</summary>
-    private async Task<bool> DecideAsync(List<Target> resolved, List<LessonEntry> all, string decision, ProjectScope? scope, CancellationToken cancellationToken)
+    private async Task<bool> DecideAsync(
+        List<Target> resolved,
+        List<LessonEntry> all,
+        string decision,
+        ProjectScope? scope,
+        CancellationToken cancellationToken
+    )
     {
         var isApproval = decision == "approve";
         var isWaiting = false;
@@ -161,9 +167,7 @@ internal sealed class ReviewMethods(
             from target in resolved
             join entry in all on target.Slot equals entry.Id
             where !isApproval && (target.Circle is null || ((entry.Lesson.IsGenerated || decision == "restore") && moderation.IsAdmin(target.Circle.Id)))
-            select decision == "takedown"
-                ? new LessonCommands.Reject(entry.TaskType, entry.Id)
-                : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
+            select decision == "takedown" ? new LessonCommands.Reject(entry.TaskType, entry.Id) : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
         foreach (var vote in votes.Distinct())
         {
             await actors.AskAsync<ActorKeys.Learning, Retracted>(vote, null, cancellationToken, scope);

@@ -13,7 +13,13 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>review.decide</c>, and finds the lessons that a reviewer's corrections taught.</summary>
-internal sealed class ReviewedLessonMethods(PeerActors actors, LessonInventory inventory, LessonControls controls, ReviewMethods reviews, IPeerDirectory directory) : IApiMethods
+internal sealed class ReviewedLessonMethods(
+    PeerActors actors,
+    LessonInventory inventory,
+    LessonControls controls,
+    ReviewMethods reviews,
+    IPeerDirectory directory
+) : IApiMethods
 {
     private const int MaxReplacements = 32;
 

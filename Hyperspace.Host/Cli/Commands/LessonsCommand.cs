@@ -31,7 +31,10 @@ internal static class LessonsCommand
                 .Option(r => r.IncludePublic, help: "Also quote strangers' lessons of the task type, which you must follow.")
                 .Option(r => r.ForBuyers, help: "List the lessons for your tools' buyers instead.")
                 .Runs(ListAsync),
-            new ApiCommand<LearningRecall>("search", "Search the lessons of all task types and stages, best match first. The query stays on this machine.") { all }
+            new ApiCommand<LearningRecall>("search", "Search the lessons of all task types and stages, best match first. The query stays on this machine.")
+            {
+                all,
+            }
                 .Option(r => r.TaskType)
                 .Option(r => r.TokenBudget, "--tokens")
                 .Runs((cli, r) => SearchAsync(cli, r with { Kinds = cli.Get(all) ? null : ["lesson"] })),
@@ -59,7 +62,7 @@ internal static class LessonsCommand
                 .Runs((cli, r) => EditAsync(cli, r with { Before = triggers.Read(cli) })),
             new ApiCommand<LessonsDelete>("delete", "Erase your own or this peer's generated lesson everywhere, permanently. Hide any other on this peer.")
                 .Option(r => r.Hide, help: "Only hide the lesson on this peer, even your own. 'lessons restore' undoes it.")
-                .Runs(DeleteAsync),
+                .Runs((cli, r) => cli.ShowAsync(r, result => FormatDeleted(result, r.Id))),
             ImportCommand.Create(),
             Publish(preview, yes),
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
@@ -200,8 +203,6 @@ internal static class LessonsCommand
             Run: null,
             lesson.Origin
         );
-
-    private static Task DeleteAsync(CommandContext cli, LessonsDelete request) => cli.ShowAsync(request, result => FormatDeleted(result, request.Id));
 
     private static Task AddAsync(CommandContext cli, LessonsAdd request) =>
         request.ForBuyers switch

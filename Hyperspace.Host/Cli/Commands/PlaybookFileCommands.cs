@@ -93,7 +93,9 @@ internal static class PlaybookFileCommands
     private static IEnumerable<string> Describe(PlaybookChanges changes, string taskType, string recipients) =>
         [
             .. changes.Added.Select(item => $"add     {Format(item)}"),
-            .. changes.Edited.SelectMany(edit => new[] { $"edit    {Format(ListedLesson.From(edit.Old))}", $"  to    {Format(edit.New)}{MarkPublic(edit.Old)}" }),
+            .. changes.Edited.SelectMany(edit =>
+                new[] { $"edit    {Format(ListedLesson.From(edit.Old))}", $"  to    {Format(edit.New)}{MarkPublic(edit.Old)}" }
+            ),
             .. changes.Deleted.SelectMany(lesson => new[] { $"delete  {lesson.Text}", $"        {GetRemoval(lesson).Effect}" }),
             .. changes.Inactive.Select(lesson => $"skip    {Explain(lesson)}"),
             .. changes.Conflicts.Select(item =>

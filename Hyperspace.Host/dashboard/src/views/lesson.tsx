@@ -35,7 +35,7 @@ function LessonPage({ id, circles }: { id: string; circles: Circle[] }) {
     <>
       {query.error ? (
         <Card title={`Lesson ${shortId(id)}`} note={<a href="#/lessons">All lessons</a>}>
-          <Empty title="The lesson is not on this peer">
+          <Empty title="The lesson is not available">
             It may have been erased. After a takedown, an admin can restore it from the <a href="#/lessons?status=retired">retired lessons</a>.
           </Empty>
           <details>
@@ -105,6 +105,6 @@ const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
       <div><dt>Against</dt><dd>{number(of.against)}</dd></div>
       <div><dt>Members with runs</dt><dd>{number(of.peers)}</dd></div>
     </dl>
-    <p>Each member counts its own runs. Unless a person approves a lesson, most of its latest nine runs must support it.</p>
+    <p>Each member counts its own runs, so the list below may not have them all. Unless a person approves a lesson, most of its latest nine runs must support it.</p>
   </Card>
 )

@@ -46,7 +46,11 @@ function DecisionDialog({ subject, action, onClose, onDone }: FormProps & { subj
       title={`${label} this text?`}
       action={label}
       danger={decision === 'takedown'}
-      subject={<blockquote>{subject.text}</blockquote>}
+      subject={
+        <blockquote>
+          {subject.text} <code class="muted">{shortId(subject.id)}</code>
+        </blockquote>
+      }
       submit={() => peer.lessons.review({ ids: [subject.id], decision })}
       onClose={onClose}
       onDone={() => onDone()}
@@ -56,7 +60,17 @@ function DecisionDialog({ subject, action, onClose, onDone }: FormProps & { subj
   )
 }
 
-function Buttons({ noun, id, actions, onPress }: { noun: string; id: string; actions: readonly LessonAction[]; onPress: (action: LessonAction) => void }): JSX.Element {
+function Buttons({
+  noun,
+  id,
+  actions,
+  onPress,
+}: {
+  noun: string
+  id: string
+  actions: readonly LessonAction[]
+  onPress: (action: LessonAction) => void
+}): JSX.Element {
   const distinct = new Map(actions.map(action => [labels[action.name] ?? action.name, action]))
   return (
     <span class="lesson-actions">

@@ -1,9 +1,17 @@
 import type { JSX } from 'preact'
-import type { ErasedLesson, PendingPage } from '../../../../../sdk/typescript/src/api'
+import type { ErasedLesson, PendingPage, PendingRecord } from '../../../../../sdk/typescript/src/api'
 import { Audience, Card, Peer } from '../../components'
 import { count, number } from '../../format'
 import { Decisions, type OpenDialog } from './actions'
 import { Origin, shortId } from './labels'
+
+const lessonIdLength = 32
+
+// A held lesson is listed under its own ID, and its page has its other actions. Any other record has the ID of its envelope.
+function RecordName({ of: { id, kind } }: { of: PendingRecord }): JSX.Element {
+  const name = `${kind} ${shortId(id)}`
+  return id.length === lessonIdLength ? <a href={`#/lessons/show/${id}`}>{name}</a> : <span>{name}</span>
+}
 
 /** The lessons, notes, runs and tools that await an approval. */
 export function Pending({ of: { records, total }, open }: { of: PendingPage; open: (dialog: OpenDialog) => void }): JSX.Element {
@@ -15,7 +23,7 @@ export function Pending({ of: { records, total }, open }: { of: PendingPage; ope
             <div>
               <p>{record.text}</p>
               <small>
-                {record.kind} <code>{shortId(record.id)}</code> <Peer id={record.author} /> <Audience of={record.audience} /> <Origin of={record.origin} />
+                <RecordName of={record} /> <Peer id={record.author} /> <Audience of={record.audience} /> <Origin of={record.origin} />
               </small>
             </div>
             <Decisions noun={record.kind} of={record} actions={record.actions ?? []} open={open} />
@@ -41,7 +49,7 @@ export function TakenDown({ of, open }: { of: readonly ErasedLesson[]; open: (di
                 <Audience of={audience} />
               </small>
             </div>
-            <Decisions noun="lesson" of={{ id, text: `Lesson ${id}` }} actions={[restore]} open={open} />
+            <Decisions noun="lesson" of={{ id, text: 'The erased lesson' }} actions={[restore]} open={open} />
           </li>
         ))}
       </ul>

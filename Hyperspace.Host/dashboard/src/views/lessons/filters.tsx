@@ -64,7 +64,7 @@ export function FilterBar({ of: { values, select }, circles }: { of: Filters; ci
       <input
         type="search"
         aria-label="Search lessons"
-        placeholder="Type a lesson’s words, a task or an error"
+        placeholder="Words, a task or an error"
         maxLength={16_384}
         value={values.query}
         onInput={e => select({ query: e.currentTarget.value })}

@@ -65,7 +65,7 @@ for (const [role, peer, author] of [
   ['a member', member, admin],
 ]) {
   test(`Delete by ${role} hides a teammate's generated lesson on this peer only, and its page restores it`, async t => {
-    const [taskType, advice] = [`hidden-by-${role.split(' ')[1]}`, 'Offer a voucher first.']
+    const [taskType, advice] = [`hidden-by-${role.split(' ')[1]}`, 'Thank the customer first.']
     const lesson = await teach(author, taskType, advice)
     const page = await openDashboard(t, browser, peer, `lessons/show/${lesson.id}`)
 
@@ -116,7 +116,7 @@ test('A teammate’s lesson that a takedown erased is restored from the retired 
   await confirm(action(page, 'Take down', lesson), 'lesson-takedown', 'Take down')
   await expectDelivered(both, 'erased', [])
 
-  await page.getByText('The lesson is not on this peer').waitFor()
+  await page.getByText('The lesson is not available').waitFor()
   await checkLayout(page, 'lesson-missing')
   await page.getByRole('link', { name: 'retired lessons' }).click()
   await confirm(action(page, 'Restore', lesson), 'lesson-restore-erased', 'Restore')
