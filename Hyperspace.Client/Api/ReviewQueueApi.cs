@@ -56,4 +56,12 @@ public sealed record TurnCalls(int Turn, IReadOnlyList<KnownStep> Steps);
 /// <param name="Explanation">The reason that it has no lesson, or null.</param>
 /// <param name="Remark">The remark, or null.</param>
 /// <param name="Redaction">The notice that models and other peers receive it without a credential, or null.</param>
-public sealed record ReviewedCorrection(string RunId, string Task, string Text, IReadOnlyList<ReviewedLesson> Lessons, string? Explanation, string? Remark = null, string? Redaction = null);
+public sealed record ReviewedCorrection(
+    string RunId,
+    string Task,
+    string Text,
+    IReadOnlyList<ReviewedLesson> Lessons,
+    string? Explanation,
+    string? Remark = null,
+    string? Redaction = null
+);

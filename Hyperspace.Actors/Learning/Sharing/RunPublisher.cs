@@ -94,7 +94,11 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
             Reward = run.Reward ?? Verdict.NeutralReward,
             IsReviewed = run.IsReviewed,
             IsDisputed = run.IsDisputed && !copy.Audience.IsPublic,
-            RatedMs = run.AllFeedback.Where(feedback => feedback.IsReviewer == run.IsReviewed || feedback.IsWithdrawn).Select(feedback => feedback.TimeMs).DefaultIfEmpty().Max(),
+            RatedMs = run
+                .AllFeedback.Where(feedback => feedback.IsReviewer == run.IsReviewed || feedback.IsWithdrawn)
+                .Select(feedback => feedback.TimeMs)
+                .DefaultIfEmpty()
+                .Max(),
         };
 
         // A member shows its own reviewer's reward until the author answers, so each review needs an answer.

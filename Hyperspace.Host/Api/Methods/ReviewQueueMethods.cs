@@ -33,7 +33,9 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Rev
             var lessons = await taught.ListTaughtAsync(traced, cancellationToken);
             var (answer, remark) = CorrectionParts.Parse(RequestScope.Caller.IsCodingAgent ? traced.RedactedText : traced.Text);
             var task = Truncation.ToLength(traced.Task, MaxTaskLength);
-            corrections.Add(new(traced.RunId, task, answer, lessons, lessons is [] ? traced.Explanation : null, remark.Length > 0 ? remark : null, traced.Redaction));
+            corrections.Add(
+                new(traced.RunId, task, answer, lessons, lessons is [] ? traced.Explanation : null, remark.Length > 0 ? remark : null, traced.Redaction)
+            );
         }
 
         var (next, waiting) = await desk.FindNextAsync(reviewer, request.Skipped ?? []);

@@ -934,6 +934,15 @@ class Debt(Record):
     """The reason that the debt cannot be paid now."""
 
 
+class DecisionEffects(Record):
+    """The sentences to show before a decision: who is affected, and whether it can be undone."""
+
+    reword: str
+    """The effect of passing a text, which also approves the lesson."""
+    reject: str
+    """The effect of rejecting the lesson."""
+
+
 class DeclaredAnnotations(Record):
     """The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none."""
 
@@ -1036,6 +1045,17 @@ class EndedSubscription(Record):
     """The topic name."""
     unsubscribed: bool
     """Whether a subscription existed and was removed."""
+
+
+class ErasedLesson(Record):
+    """A lesson that was taken down. Only its author still has the text."""
+
+    id: str
+    """The lesson's ID."""
+    audience: str
+    """The circle's name."""
+    restore: LessonAction
+    """The action that brings the lesson back."""
 
 
 class ErasedRuns(Record):
@@ -1431,7 +1451,8 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired"."""
+    """The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired". Or
+    "hidden", on this peer only."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1483,6 +1504,19 @@ class Lesson(Record):
     a lesson has the audience "buyers", and the Unix epoch as its time."""
     reviewer: Optional[str]
     """The name of the review link through which the lesson was written. Otherwise absent."""
+    actions: Optional[List[LessonAction]]
+    """The changes that the caller can make. Present only for a person, in the results of lessons.list and lessons.get."""
+    rewords: Optional[str]
+    """The ID of the generated lesson that was edited to make this lesson. Otherwise absent."""
+
+
+class LessonAction(Record):
+    """A change that a person can make to a lesson."""
+
+    name: str
+    """"approve", "takedown" or "restore" (lessons.review), "edit" (lessons.add), "publish", "delete" or "hide" (lessons.delete)."""
+    effect: str
+    """The sentences to show before the change: who is affected, and whether it can be undone."""
 
 
 class LessonCheck(Record):
@@ -1514,6 +1548,9 @@ class LessonPage(Record):
     """The number of lessons that match the filter."""
     public_lessons: Optional[List[PublicBullet]]
     """The strangers' lessons, best first and unfiltered. Absent without include_public."""
+    taken_down: Optional[List[ErasedLesson]]
+    """The lessons that a takedown erased here, and that this peer can restore as an admin. Present only in a person's list of retired
+    lessons."""
 
 
 class LessonStatistics(Record):
@@ -1919,6 +1956,8 @@ class PendingRecord(Record):
     """The circle's name."""
     origin: Optional[str]
     """"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger"."""
+    actions: Optional[List[LessonAction]]
+    """The decisions that this peer can make: "approve" and "takedown"."""
 
 
 class PlaybookChange(Record):
@@ -2296,6 +2335,17 @@ class RestoredMemories(Record):
     """The number of missing notes that were restored."""
 
 
+class Resumption(Record):
+    """The facts that decide how a task can be resumed."""
+
+    session_id: Optional[str]
+    """The ID of the session that pays for the task, if any."""
+    resumed_by: Optional[str]
+    """The ID of the task that resumes this task, if any."""
+    obstacle: Optional[str]
+    """The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can."""
+
+
 class Retraction(Record):
     """The result of retracting a run or lesson."""
 
@@ -2309,7 +2359,7 @@ class ReviewQueue(Record):
     reviewer: Optional[str]
     """The name of the caller's link, or null."""
     run: Optional[Run]
-    """The run to rate, without its lessons and its feedback. Null if none is waiting."""
+    """The run to rate, without its lessons and its feedback. Its reward and verdict are the caller's own. Null if none is waiting."""
     earlier: List[TurnCalls]
     """The calls of the conversation's earlier runs, if this peer can identify them."""
     corrections: List[ReviewedCorrection]
@@ -2318,6 +2368,12 @@ class ReviewQueue(Record):
     """The number of runs that await a rating and were not skipped, up to 1,000."""
     notice: Optional[str]
     """The remedy if runs are waiting outside the link's audience, or null."""
+    rating: Optional[ReviewerRating]
+    """The caller's saved rating of the run, or null. A rating of a member's run is stored at that member, and is not returned."""
+    input_text: Optional[str]
+    """The run's input as it is stored. Unlike parsed JSON, it keeps the digits of numbers and the order of fields."""
+    output_text: Optional[str]
+    """The run's answer as it is stored."""
 
 
 class ReviewResult(Record):
@@ -2339,11 +2395,15 @@ class ReviewedCorrection(Record):
     task: str
     """The start of the run's task."""
     text: str
-    """The correction, which is empty for a bare rating."""
+    """The correction without its remark, or an empty string."""
     lessons: List[ReviewedLesson]
     """The current versions of the lessons that it made or supports."""
     explanation: Optional[str]
     """The reason that it has no lesson, or null."""
+    remark: Optional[str]
+    """The remark, or null."""
+    redaction: Optional[str]
+    """The notice that models and other peers receive it without a credential, or null."""
 
 
 class ReviewedLesson(Record):
@@ -2357,6 +2417,19 @@ class ReviewedLesson(Record):
     """The stage: "active", "candidate", "held" or "retired"."""
     explanation: Optional[str]
     """A clause that completes "because …", or null."""
+    effects: Optional[DecisionEffects]
+    """The effects of the reviewer's decisions, or null if the reviewer cannot change the lesson."""
+
+
+class ReviewerRating(Record):
+    """A reviewer's own rating of a run."""
+
+    reward: float
+    """The reward, from 0 to 1."""
+    correction: Optional[str]
+    """The right answer, or null."""
+    remark: Optional[str]
+    """The remark, or null."""
 
 
 class Run(Record):
@@ -2391,7 +2464,7 @@ class Run(Record):
     outline: bool
     """Whether the record is only the outline of a run, without any text."""
     verdict: str
-    """"accepted" above a reward of 0.5, "failed" below it, or "unrated"."""
+    """"accepted" above a reward of 0.5, "failed" below it, or "unrated". In runs.list, "disputed" if its reviewers disagree."""
     run_id: Optional[str]
     """The run's ID, which is the same on all peers. Omitted in a preview."""
     exposure: Optional[LessonExposure]
@@ -2429,6 +2502,10 @@ class RunCase(Record):
     """The time at which the run was recorded, or else its task ended."""
     worker_run_id: Optional[str]
     """The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs."""
+    step_id: Optional[str]
+    """The step of a plan. Absent for other runs."""
+    reviews: Optional[List[RunFeedback]]
+    """Each reviewer's rating, which is 0.5 if it was withdrawn. Absent unless the request selects reviewed runs."""
 
 
 class RunCasePage(Record):
@@ -2953,6 +3030,8 @@ class TaskResult(TaskOutput):
     """A summary of the steps. Present only if recursive.get was called with progress_only."""
     hint: Optional[str]
     """The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate."""
+    resumption: Optional[Resumption]
+    """The task's session and next attempt. Present only if recursive.get was called with with_resumption."""
 
 
 class TaskStepResult(Record):
@@ -3400,13 +3479,14 @@ DailyEvidence._records = {"counts": EvidenceCounts}
 Diagnosis._records = {"findings": Finding, "disk": DiskUse}
 Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
 DiskUse._records = {"stores": StoreUse}
+ErasedLesson._records = {"restore": LessonAction}
 ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 FollowedTaskType._records = {"subscriptions": LessonSubscription}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "before": LessonTrigger, "check": LessonCheck}
-LessonPage._records = {"lessons": Lesson, "publicLessons": PublicBullet}
+Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "before": LessonTrigger, "check": LessonCheck, "actions": LessonAction}
+LessonPage._records = {"lessons": Lesson, "publicLessons": PublicBullet, "takenDown": ErasedLesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget, "tasks": SessionTasks}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
@@ -3421,9 +3501,11 @@ RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
 ReflectionResult._records = {"lessons": ReflectedLesson}
-ReviewQueue._records = {"run": Run, "earlier": TurnCalls, "corrections": ReviewedCorrection}
+ReviewQueue._records = {"run": Run, "earlier": TurnCalls, "corrections": ReviewedCorrection, "rating": ReviewerRating}
 ReviewedCorrection._records = {"lessons": ReviewedLesson}
+ReviewedLesson._records = {"effects": DecisionEffects}
 Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback, "turns": AgentTurn}
+RunCase._records = {"reviews": RunFeedback}
 RunCasePage._records = {"runs": RunCase}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
@@ -3439,7 +3521,7 @@ SkillPage._records = {"skills": SkillInfo}
 StoredMemory._records = {"preview": NotePreview}
 StreamResult._records = {"receipt": Receipt}
 TaskProgress._records = {"task": TaskResult}
-TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep, "progress": StepCounts}
+TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep, "progress": StepCounts, "resumption": Resumption}
 TaskStepResult._records = {"history": TaskAttempt}
 Tool._records = {"annotations": DeclaredAnnotations, "load": ToolLoad}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}

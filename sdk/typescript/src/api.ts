@@ -358,7 +358,7 @@ export interface Api {
   lessons: {
     /** Records a lesson and sends it to its audience. */
     add(params: LessonsAddParams, options?: CallOptions): Promise<Lesson>
-    /** Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only. */
+    /** Deletes a lesson. A lesson that this peer wrote or generated is erased at its whole audience, which cannot be undone. Any other lesson is hidden on this peer only, until lessons.review restores it. */
     delete(params: LessonsDeleteParams, options?: CallOptions): Promise<Retraction>
     /** Returns a lesson. */
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
@@ -508,7 +508,7 @@ export interface Api {
   review: {
     /** Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person. */
     decide(params: ReviewDecideParams, options?: CallOptions): Promise<ReviewedLesson>
-    /** Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections. */
+    /** Returns one of this peer's latest runs, tasks or plans' steps that no reviewer has rated, and the results of the caller's corrections. */
     next(params?: ReviewNextParams, options?: CallOptions): Promise<ReviewQueue>
   }
   rpc: {
@@ -518,7 +518,7 @@ export interface Api {
   runs: {
     /** Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns. */
     erase(params?: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
-    /** Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no cursor. */
+    /** Returns a page of all runs that runs.list has, and of the tasks and steps that nobody has rated. Repeat it until a page has no cursor. */
     export(params?: RunsExportParams, options?: CallOptions): Promise<RunCasePage>
     /** Lists the runs of the last 30 days, newest first: this peer's, and those that its circle and trusted peers shared. An agent's token receives no run of the middleware, because those hold end users' words. */
     list(params?: RunsListParams, options?: CallOptions): Promise<Run[]>
@@ -558,7 +558,7 @@ export interface Api {
     get(params: StateGetParams, options?: CallOptions): Promise<Session>
     /** Lists sessions, newest first. */
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
-    /** Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks. Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within its own. A task with a denied approval stays failed, and a token resumes only its own tasks. */
+    /** Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks. Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within its own. A task with a denied approval stays failed, and a token resumes only its own tasks. The tasks of 'hyperspace batch' are resumed only by that command. */
     resume(params: StateResumeParams, options?: CallOptions): Promise<Session>
   }
   token: {
@@ -985,6 +985,10 @@ export interface LearningFeedbackParams {
   rater?: string | null | undefined
   /** The time of the rating. If its rater has been erased since, the feedback is rejected. */
   ratedAt?: string | null | undefined
+  /** A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected answer. */
+  remark?: string | null | undefined
+  /** Whether to withdraw the rater's earlier feedback instead. The reward, the correction and the remark are then ignored. Default: false. */
+  withdraw?: boolean | null | undefined
 }
 
 /** The parameters of learning.follow. */
@@ -1167,7 +1171,7 @@ export interface LessonsAddParams {
   text: string
   /** The task type. The default is "general". A correction always has the task type of the replaced lesson. */
   taskType?: string | null | undefined
-  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A correction of a public lesson is published only if the audience parameter is "public". */
+  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson is published only if the audience parameter is "public". */
   replaces?: string | null | undefined
   /** The IDs of the network tools that the lesson is about. */
   tools?: string[] | null | undefined
@@ -1195,6 +1199,8 @@ export interface LessonsAddParams {
 export interface LessonsDeleteParams {
   /** The lesson's ID, or a unique prefix. */
   id: string
+  /** Whether to only hide the lesson on this peer, even if this peer wrote it. Default: false. */
+  hide?: boolean | null | undefined
 }
 
 /** The parameters of lessons.get. */
@@ -1211,8 +1217,8 @@ export interface LessonsListParams {
   taskType?: string | null | undefined
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
-  /** Selects the lessons in this stage. The default is all stages. */
-  status?: "active" | "candidate" | "held" | "retired" | null | undefined
+  /** Selects the lessons in this stage, or those that are hidden on this peer. The default is all stages. */
+  status?: "active" | "candidate" | "held" | "retired" | "hidden" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
@@ -1235,6 +1241,8 @@ export interface LessonsListParams {
   forBuyers?: boolean | null | undefined
   /** The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's. */
   onBehalfOf?: string | null | undefined
+  /** Selects the lessons that have all of these words or are relevant to them, in any stage. The default order is then by relevance. */
+  query?: string | null | undefined
 }
 
 /** The parameters of lessons.pending. */
@@ -1277,7 +1285,7 @@ export interface LessonsRateParams {
 export interface LessonsReviewParams {
   /** The records' IDs, or unique prefixes of at least 6 characters. */
   ids: string[]
-  /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token may only confirm. */
+  /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from votes. A lesson without a circle is taken down and restored on this peer, and any person restores a lesson that is hidden or rejected only here. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token may only confirm. */
   decision: "approve" | "takedown" | "restore" | "confirm"
   /** Whether to decide about lessons for your tools' buyers instead. Requires the owner's token. Default: false. */
   forBuyers?: boolean | null | undefined
@@ -1653,6 +1661,8 @@ export interface RecursiveGetParams {
   withInput?: boolean | null | undefined
   /** Whether to return a summary in "progress" instead of the steps, the failures and the output. Default: false. */
   progressOnly?: boolean | null | undefined
+  /** Whether to include the task's session and next attempt in "resumption". A scoped token cannot read them. Default: false. */
+  withResumption?: boolean | null | undefined
 }
 
 /** The parameters of recursive.list. */
@@ -1717,6 +1727,10 @@ export interface RecursiveResumeParams {
   wait?: boolean | null | undefined
   /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the new one. */
   handlerSessionId?: string | null | undefined
+  /** The new total budget of the session, which reopens as with state.resume. Its other tasks are not resumed. A scoped token calls state.resume instead. */
+  sessionBudget?: number | string | BudgetTerms | null | undefined
+  /** Whether to return the task's next attempt if it has one, even one that has failed. The call is then safe to repeat. Default: false. */
+  once?: boolean | null | undefined
 }
 
 /** The parameters of recursive.run. */
@@ -1827,7 +1841,7 @@ export interface ReviewDecideParams {
   id: string
   /** The new text, or the same text to approve the lesson. */
   text?: string | null | undefined
-  /** Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default: false. */
+  /** Whether to reject the lesson instead. That is a takedown if this peer is an admin, and otherwise binds this peer. Default: false. */
   reject?: boolean | null | undefined
 }
 
@@ -1859,6 +1873,8 @@ export interface RunsExportParams {
   taskType?: string | null | undefined
   /** The cursor of the previous page. */
   cursor?: string | null | undefined
+  /** Selects this peer's runs that a reviewer rated on the Review page or with a rater's ID, and adds those ratings. Default: false. */
+  reviewed?: boolean | null | undefined
 }
 
 /** The parameters of runs.list. */
@@ -1870,7 +1886,7 @@ export interface RunsListParams {
   /** Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix. */
   lesson?: string | null | undefined
   /** Selects the runs with this verdict. */
-  verdict?: "accepted" | "failed" | "unrated" | null
+  verdict?: "accepted" | "failed" | "disputed" | "unrated" | null
   /** The maximum number of runs to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of runs to skip. Default: 0. */
@@ -2053,6 +2069,10 @@ export interface StateResumeParams {
   tasks?: boolean | null | undefined
   /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
   from?: number | null | undefined
+  /** The maximum cost of each task's remaining steps. Defaults to the unspent part of the task's own budget, if it has one. */
+  taskBudget?: number | string | BudgetTerms | null | undefined
+  /** Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to repeat. */
+  startedUntil?: string | null | undefined
 }
 
 /** The parameters of token.create. */
@@ -3155,6 +3175,14 @@ export interface Debt {
   problem: string | null
 }
 
+/** The sentences to show before a decision: who is affected, and whether it can be undone. */
+export interface DecisionEffects {
+  /** The effect of passing a text, which also approves the lesson. */
+  reword: string
+  /** The effect of rejecting the lesson. */
+  reject: string
+}
+
 /** The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none. */
 export interface DeclaredAnnotations {
   /** The tool's display name. */
@@ -3247,6 +3275,16 @@ export interface EndedSubscription {
   topic: string
   /** Whether a subscription existed and was removed. */
   unsubscribed: boolean
+}
+
+/** A lesson that was taken down. Only its author still has the text. */
+export interface ErasedLesson {
+  /** The lesson's ID. */
+  id: string
+  /** The circle's name. */
+  audience: string
+  /** The action that brings the lesson back. */
+  restore: LessonAction
 }
 
 /** The result of erasing a run or an end user. */
@@ -3611,7 +3649,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired". */
+  /** The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired". Or "hidden", on this peer only. */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -3661,6 +3699,18 @@ export interface Lesson {
   buyers?: number
   /** The name of the review link through which the lesson was written. Otherwise absent. */
   reviewer?: string | null
+  /** The changes that the caller can make. Present only for a person, in the results of lessons.list and lessons.get. */
+  actions?: LessonAction[]
+  /** The ID of the generated lesson that was edited to make this lesson. Otherwise absent. */
+  rewords?: string
+}
+
+/** A change that a person can make to a lesson. */
+export interface LessonAction {
+  /** "approve", "takedown" or "restore" (lessons.review), "edit" (lessons.add), "publish", "delete" or "hide" (lessons.delete). */
+  name: string
+  /** The sentences to show before the change: who is affected, and whether it can be undone. */
+  effect: string
 }
 
 /** The circle's latest runs to which a lesson from feedback applies. They decide whether it is active. */
@@ -3689,6 +3739,8 @@ export interface LessonPage {
   total: number
   /** The strangers' lessons, best first and unfiltered. Absent without includePublic. */
   publicLessons?: PublicBullet[]
+  /** The lessons that a takedown erased here, and that this peer can restore as an admin. Present only in a person's list of retired lessons. */
+  takenDown?: ErasedLesson[]
 }
 
 /** The observations about all lessons in a period, on this peer and in its circles. They show what followed a lesson, not what it caused. */
@@ -4067,6 +4119,8 @@ export interface PendingRecord {
   audience: string
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */
   origin?: string
+  /** The decisions that this peer can make: "approve" and "takedown". */
+  actions?: LessonAction[] | null
 }
 
 /** A change of a playbook's active lessons from feedback. */
@@ -4413,6 +4467,16 @@ export interface RestoredMemories {
   restored: number
 }
 
+/** The facts that decide how a task can be resumed. */
+export interface Resumption {
+  /** The ID of the session that pays for the task, if any. */
+  sessionId: string | null
+  /** The ID of the task that resumes this task, if any. */
+  resumedBy: string | null
+  /** The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can. */
+  obstacle: string | null
+}
+
 /** The result of retracting a run or lesson. */
 export interface Retraction {
   /** The audiences that receive the retraction. */
@@ -4423,7 +4487,7 @@ export interface Retraction {
 export interface ReviewQueue {
   /** The name of the caller's link, or null. */
   reviewer: string | null
-  /** The run to rate, without its lessons and its feedback. Null if none is waiting. */
+  /** The run to rate, without its lessons and its feedback. Its reward and verdict are the caller's own. Null if none is waiting. */
   run: Run | null
   /** The calls of the conversation's earlier runs, if this peer can identify them. */
   earlier: TurnCalls[]
@@ -4433,6 +4497,12 @@ export interface ReviewQueue {
   waiting: number
   /** The remedy if runs are waiting outside the link's audience, or null. */
   notice?: string | null
+  /** The caller's saved rating of the run, or null. A rating of a member's run is stored at that member, and is not returned. */
+  rating?: ReviewerRating | null
+  /** The run's input as it is stored. Unlike parsed JSON, it keeps the digits of numbers and the order of fields. */
+  inputText?: string | null
+  /** The run's answer as it is stored. */
+  outputText?: string | null
 }
 
 /** The result of a review. */
@@ -4451,12 +4521,16 @@ export interface ReviewedCorrection {
   runId: string
   /** The start of the run's task. */
   task: string
-  /** The correction, which is empty for a bare rating. */
+  /** The correction without its remark, or an empty string. */
   text: string
   /** The current versions of the lessons that it made or supports. */
   lessons: ReviewedLesson[]
   /** The reason that it has no lesson, or null. */
   explanation: string | null
+  /** The remark, or null. */
+  remark?: string | null
+  /** The notice that models and other peers receive it without a credential, or null. */
+  redaction?: string | null
 }
 
 /** A lesson as a reviewer sees it. */
@@ -4469,6 +4543,18 @@ export interface ReviewedLesson {
   status: string
   /** A clause that completes "because …", or null. */
   explanation: string | null
+  /** The effects of the reviewer's decisions, or null if the reviewer cannot change the lesson. */
+  effects?: DecisionEffects | null
+}
+
+/** A reviewer's own rating of a run. */
+export interface ReviewerRating {
+  /** The reward, from 0 to 1. */
+  reward: number
+  /** The right answer, or null. */
+  correction: string | null
+  /** The remark, or null. */
+  remark: string | null
 }
 
 /** A run (trajectory) recorded by this peer or received from another peer. */
@@ -4501,7 +4587,7 @@ export interface Run {
   trusted: boolean
   /** Whether the record is only the outline of a run, without any text. */
   outline: boolean
-  /** "accepted" above a reward of 0.5, "failed" below it, or "unrated". */
+  /** "accepted" above a reward of 0.5, "failed" below it, or "unrated". In runs.list, "disputed" if its reviewers disagree. */
   verdict: string
   /** The run's ID, which is the same on all peers. Omitted in a preview. */
   runId?: string
@@ -4539,6 +4625,10 @@ export interface RunCase {
   recordedAt: string
   /** The ID of the worker's run with the same answer and feedback, which can follow in the export. Absent for other runs. */
   workerRunId?: string
+  /** The step of a plan. Absent for other runs. */
+  stepId?: string
+  /** Each reviewer's rating, which is 0.5 if it was withdrawn. Absent unless the request selects reviewed runs. */
+  reviews?: RunFeedback[]
 }
 
 /** A page of exported runs. */
@@ -5023,6 +5113,8 @@ export interface TaskResult {
   progress?: StepCounts
   /** The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate. */
   hint?: string
+  /** The task's session and next attempt. Present only if recursive.get was called with withResumption. */
+  resumption?: Resumption
 }
 
 /** The status and result of one step of a task. */

@@ -635,6 +635,8 @@ class LearningMethods(Methods):
         by: Optional[Literal["user", "reviewer"]] = None,
         rater: Optional[str] = None,
         rated_at: Optional[str] = None,
+        remark: Optional[str] = None,
+        withdraw: Optional[bool] = None,
     ) -> api.FeedbackReceipt:
         """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that
         have the run can read it. It waits for the run's peer for 14 days.
@@ -646,8 +648,21 @@ class LearningMethods(Methods):
             person's approval. Default: user.
         rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
         rated_at: The time of the rating. If its rater has been erased since, the feedback is rejected.
+        remark: A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected
+            answer.
+        withdraw: Whether to withdraw the rater's earlier feedback instead. The reward, the correction and the remark are then ignored.
+            Default: False.
         """
-        params = {"runId": run_id, "reward": reward, "correction": correction, "by": by, "rater": rater, "ratedAt": rated_at}
+        params = {
+            "runId": run_id,
+            "reward": reward,
+            "correction": correction,
+            "by": by,
+            "rater": rater,
+            "ratedAt": rated_at,
+            "remark": remark,
+            "withdraw": withdraw,
+        }
         return await self._caller.call("learning.feedback", params, api.FeedbackReceipt)
 
     async def follow(self, task_type: str, *, publisher: Optional[str] = None, undo: Optional[bool] = None) -> api.FollowedTaskType:
@@ -959,8 +974,9 @@ class LessonsMethods(Methods):
 
         text: The lesson, in one or two sentences.
         task_type: The task type. The default is "general". A correction always has the task type of the replaced lesson.
-        replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A
-            correction of a public lesson is published only if the audience parameter is "public".
+        replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and
+            audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson is
+            published only if the audience parameter is "public".
         tools: The IDs of the network tools that the lesson is about.
         audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
             private.
@@ -998,12 +1014,14 @@ class LessonsMethods(Methods):
         }
         return await self._caller.call("lessons.add", params, api.Lesson)
 
-    async def delete(self, id: str) -> api.Retraction:
-        """Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.
+    async def delete(self, id: str, *, hide: Optional[bool] = None) -> api.Retraction:
+        """Deletes a lesson. A lesson that this peer wrote or generated is erased at its whole audience, which cannot be undone. Any
+        other lesson is hidden on this peer only, until lessons.review restores it.
 
         id: The lesson's ID, or a unique prefix.
+        hide: Whether to only hide the lesson on this peer, even if this peer wrote it. Default: False.
         """
-        params = {"id": id}
+        params = {"id": id, "hide": hide}
         return await self._caller.call("lessons.delete", params, api.Retraction)
 
     async def get(self, id: str, *, on_behalf_of: Optional[str] = None) -> api.Lesson:
@@ -1021,7 +1039,7 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "candidate", "held", "retired"]] = None,
+        status: Optional[Literal["active", "candidate", "held", "retired", "hidden"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
         audience: Optional[str] = None,
@@ -1033,12 +1051,13 @@ class LessonsMethods(Methods):
         include_public: Optional[bool] = None,
         for_buyers: Optional[bool] = None,
         on_behalf_of: Optional[str] = None,
+        query: Optional[str] = None,
     ) -> api.LessonPage:
         """Lists the lessons of this peer, its circles and its trusted peers.
 
         task_type: Selects the lessons of this task type.
         project: Selects the lessons from this repository.
-        status: Selects the lessons in this stage. The default is all stages.
+        status: Selects the lessons in this stage, or those that are hidden on this peer. The default is all stages.
         limit: The maximum number of lessons to return. Default: 50.
         offset: The number of lessons to skip. Default: 0.
         audience: Selects the lessons with this audience: "private", "public" or a circle's name.
@@ -1053,6 +1072,8 @@ class LessonsMethods(Methods):
         for_buyers: Whether to list the lessons for your tools' buyers instead. Requires the owner's token. Default: False.
         on_behalf_of: The on_behalf_of of the work whose handler makes this call. The SDKs set it. It limits the lessons to that
             caller's.
+        query: Selects the lessons that have all of these words or are relevant to them, in any stage. The default order is then by
+            relevance.
         """
         params = {
             "taskType": task_type,
@@ -1069,6 +1090,7 @@ class LessonsMethods(Methods):
             "includePublic": include_public,
             "forBuyers": for_buyers,
             "onBehalfOf": on_behalf_of,
+            "query": query,
         }
         return await self._caller.call("lessons.list", params, api.LessonPage)
 
@@ -1131,8 +1153,10 @@ class LessonsMethods(Methods):
 
         ids: The records' IDs, or unique prefixes of at least 6 characters.
         decision: "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's
-            copy private. "restore" undoes a takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's
-            conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token may only confirm.
+            copy private. "restore" undoes a takedown, and exempts a lesson from votes. A lesson without a circle is taken down and
+            restored on this peer, and any person restores a lesson that is hidden or rejected only here. "confirm" needs no admin: it
+            resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token
+            may only confirm.
         for_buyers: Whether to decide about lessons for your tools' buyers instead. Requires the owner's token. Default: False.
         """
         params = {"ids": ids, "decision": decision, "forBuyers": for_buyers}
@@ -1820,6 +1844,7 @@ class RecursiveMethods(ServeMixin, Methods):
         wait: Optional[bool] = None,
         with_input: Optional[bool] = None,
         progress_only: Optional[bool] = None,
+        with_resumption: Optional[bool] = None,
     ) -> api.TaskResult:
         """Returns the current state of a task.
 
@@ -1827,8 +1852,16 @@ class RecursiveMethods(ServeMixin, Methods):
         wait: Whether to wait until the task ends or has an open question. Default: False.
         with_input: Whether to include the task's input in the result. Default: False.
         progress_only: Whether to return a summary in "progress" instead of the steps, the failures and the output. Default: False.
+        with_resumption: Whether to include the task's session and next attempt in "resumption". A scoped token cannot read them.
+            Default: False.
         """
-        params = {"taskId": task_id, "wait": wait, "withInput": with_input, "progressOnly": progress_only}
+        params = {
+            "taskId": task_id,
+            "wait": wait,
+            "withInput": with_input,
+            "progressOnly": progress_only,
+            "withResumption": with_resumption,
+        }
         return await self._caller.call("recursive.get", params, api.TaskResult)
 
     async def list(
@@ -1906,6 +1939,8 @@ class RecursiveMethods(ServeMixin, Methods):
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
         handler_session_id: Optional[str] = None,
+        session_budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
+        once: Optional[bool] = None,
     ) -> api.TaskResult:
         """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other
         steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new
@@ -1920,6 +1955,10 @@ class RecursiveMethods(ServeMixin, Methods):
         wait: Whether to wait until the new task ends or has an open question. Default: True.
         handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the
             new one.
+        session_budget: The new total budget of the session, which reopens as with state.resume. Its other tasks are not resumed. A
+            scoped token calls state.resume instead.
+        once: Whether to return the task's next attempt if it has one, even one that has failed. The call is then safe to repeat.
+            Default: False.
         """
         params = {
             "taskId": task_id,
@@ -1928,6 +1967,8 @@ class RecursiveMethods(ServeMixin, Methods):
             "timeoutMs": timeout_ms,
             "wait": wait,
             "handlerSessionId": handler_session_id,
+            "sessionBudget": to_wire(session_budget, "BudgetTermsInput"),
+            "once": once,
         }
         return await self._caller.call("recursive.resume", params, api.TaskResult)
 
@@ -2096,8 +2137,8 @@ class ReviewMethods(Methods):
 
         id: The lesson's whole ID.
         text: The new text, or the same text to approve the lesson.
-        reject: Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default:
-            False.
+        reject: Whether to reject the lesson instead. That is a takedown if this peer is an admin, and otherwise binds this peer.
+            Default: False.
         """
         params = {"id": id, "text": text, "reject": reject}
         return await self._caller.call("review.decide", params, api.ReviewedLesson)
@@ -2110,7 +2151,7 @@ class ReviewMethods(Methods):
         skipped: Optional[Sequence[str]] = None,
         rater: Optional[str] = None,
     ) -> api.ReviewQueue:
-        """Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's
+        """Returns one of this peer's latest runs, tasks or plans' steps that no reviewer has rated, and the results of the caller's
         corrections.
 
         task_type: The task type. The default is all of the caller's.
@@ -2145,14 +2186,22 @@ class RunsMethods(Methods):
         params = {"user": user, "id": id, "taskType": task_type}
         return await self._caller.call("runs.erase", params, api.ErasedRuns)
 
-    async def export(self, *, task_type: Optional[str] = None, cursor: Optional[str] = None) -> api.RunCasePage:
-        """Returns a page of all runs that runs.list has, and of the completed tasks that nobody has rated. Repeat it until a page has no
+    async def export(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        cursor: Optional[str] = None,
+        reviewed: Optional[bool] = None,
+    ) -> api.RunCasePage:
+        """Returns a page of all runs that runs.list has, and of the tasks and steps that nobody has rated. Repeat it until a page has no
         cursor.
 
         task_type: Selects the runs of this task type.
         cursor: The cursor of the previous page.
+        reviewed: Selects this peer's runs that a reviewer rated on the Review page or with a rater's ID, and adds those ratings.
+            Default: False.
         """
-        params = {"taskType": task_type, "cursor": cursor}
+        params = {"taskType": task_type, "cursor": cursor, "reviewed": reviewed}
         return await self._caller.call("runs.export", params, api.RunCasePage)
 
     async def list(
@@ -2161,7 +2210,7 @@ class RunsMethods(Methods):
         task_type: Optional[str] = None,
         id: Optional[str] = None,
         lesson: Optional[str] = None,
-        verdict: Optional[Literal["accepted", "failed", "unrated", None]] = None,
+        verdict: Optional[Literal["accepted", "failed", "disputed", "unrated", None]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
         input: Any = None,
@@ -2457,10 +2506,13 @@ class StateMethods(Methods):
         budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
         tasks: Optional[bool] = None,
         from_: Optional[int] = None,
+        task_budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
+        started_until: Optional[str] = None,
     ) -> LiveSession:
         """Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks.
         Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within
-        its own. A task with a denied approval stays failed, and a token resumes only its own tasks.
+        its own. A task with a denied approval stays failed, and a token resumes only its own tasks. The tasks of 'hyperspace batch'
+        are resumed only by that command.
 
         session_id: The session ID.
         budget: The new total budget. It cannot be lowered below the amount that is spent and reserved. Defaults to the current one.
@@ -2468,8 +2520,19 @@ class StateMethods(Methods):
             Default: True.
         from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
             0.
+        task_budget: The maximum cost of each task's remaining steps. Defaults to the unspent part of the task's own budget, if it has
+            one.
+        started_until: Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to
+            repeat.
         """
-        params = {"sessionId": session_id, "budget": to_wire(budget, "BudgetTermsInput"), "tasks": tasks, "from": from_}
+        params = {
+            "sessionId": session_id,
+            "budget": to_wire(budget, "BudgetTermsInput"),
+            "tasks": tasks,
+            "from": from_,
+            "taskBudget": to_wire(task_budget, "BudgetTermsInput"),
+            "startedUntil": started_until,
+        }
         return await self._caller.call("state.resume", params, LiveSession)
 
 

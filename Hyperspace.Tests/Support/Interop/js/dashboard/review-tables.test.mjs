@@ -8,6 +8,7 @@ import { launch } from './browser.mjs'
 import { checkLayout, phone } from './pages.mjs'
 import { recordRun, startTeam } from './peers.mjs'
 import { button, expectValue, listRatings, places, task, textbox } from './reviewing.mjs'
+import { serve } from './workers.mjs'
 
 const [browser, team] = await Promise.all([launch(), startTeam()])
 after(() => Promise.all([browser.close(), team.dispose()]))
@@ -121,8 +122,8 @@ test('words that are typed on an object become a remark, and its fields stay edi
 test('a plan is reviewed step by step', async t => {
   const taskType = 'planned'
   const steps = Array.from({ length: 250 }, (_, row) => ({ id: `row${row}`, taskType, input: { supplier: `Supplier ${row}` } }))
-  await using _worker = await serve(member, taskType, task => `Account of ${task.data.supplier}`)
-  const { taskId } = await admin.call('recursive.run', { task: 'Code these.', taskType, plan: { steps } })
+  await serve(t, { at: member, caller: admin }, taskType, ({ data }) => `Account of ${data.supplier}`)
+  const { taskId } = await admin.call('recursive.run', { task: 'Code these.', taskType, plan: { steps }, budget: 5 })
   const page = await places.link(t, browser, admin, taskType, phone)
   await page.getByText('250 waiting').waitFor()
   const supplier = await task(page).getByRole('definition').textContent()
