@@ -76,7 +76,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
             await LearnAsync(form, rows, served);
             redone = options.Redoes ? SelectRedone(rows, setup) : [];
             await AnswerAsync(runner, [.. rows.Take(options.Limit).Where(row => row is { HasAnswer: false, IsDeleted: false }), .. redone], connection);
-            _report.Reserved = await _session.CloseAsync(cli.Token);
+            _report.Reserved = await _session.CloseAsync(cli.Parsed.Tokens.Select(token => token.Value), cli.Token);
         }
         catch (OperationCanceledException) when (cli.Token.IsCancellationRequested)
         {

@@ -36,7 +36,9 @@ internal sealed class TableSession(ApiClient api, BatchJournal journal)
     }
 
     /// <summary>Records the spending, and ends the session unless a task is still open. Returns the amount that open tasks have reserved.</summary>
-    public async Task<decimal> CloseAsync(CancellationToken cancellationToken)
+    /// <param name="arguments">The command's arguments, which the dashboard shows as the way to continue.</param>
+    /// <param name="cancellationToken">The token that cancels the calls.</param>
+    public async Task<decimal> CloseAsync(IEnumerable<string> arguments, CancellationToken cancellationToken)
     {
         var session = await api.CallAsync(new StateGet(Id, LastStep, TaskText: false), cancellationToken);
         var table = journal.Table with { Reflection = session.Budget.Spent - session.Tasks.Cost };
@@ -51,7 +53,7 @@ internal sealed class TableSession(ApiClient api, BatchJournal journal)
             await UpdateCostsAsync(cancellationToken);
         }
 
-        await api.CallAsync(new StateEnd(Id, From: LastStep), cancellationToken);
+        await api.CallAsync(new StateEnd(Id, TableCommandLine.Describe(arguments, table.EarlierSpent), LastStep), cancellationToken);
         return 0;
     }
 

@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals'
 import type { Api, PeerEvents } from '../../../sdk/typescript/src/api'
 import { isReviewPage, provenToken } from './auth'
+import { parseJson } from './json'
 import { link } from './review-link'
 
 /** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */
@@ -46,7 +47,7 @@ export async function connect(): Promise<void> {
     connection.value = 'open'
     generation.value++
   }
-  opened.onmessage = message => handleMessage(JSON.parse(message.data) as Reply)
+  opened.onmessage = message => handleMessage(parseJson(message.data) as Reply)
   opened.onclose = reconnect
 }
 

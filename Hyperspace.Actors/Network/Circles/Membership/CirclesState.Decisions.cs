@@ -330,7 +330,7 @@ internal sealed partial record CirclesState
 
         if (GetRole(circle) == CircleRole.Admin && !others.Exists(member => member.Role == CircleRole.Admin))
         {
-            return new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Call circle.promote to name another admin, then leave.");
+            return new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Run 'hyperspace circle promote {name} PEER', then leave.");
         }
 
         var departure = new CircleEntry.Types.Member

@@ -40,7 +40,8 @@ export async function openDashboard(test, browser, peer, route = '', viewport = 
 function measure(minHeight) {
   const scope = document.querySelector('dialog[open]') ?? document.documentElement
   const describe = element => `<${element.localName}> "${(element.textContent || element.ariaLabel || '').trim().slice(0, 40)}"`
-  const problems = scope.scrollWidth > scope.clientWidth ? [`${describe(scope)} scrolls sideways`] : []
+  const boxes = [scope, ...scope.querySelectorAll('.card')]
+  const problems = boxes.filter(box => box.scrollWidth > box.clientWidth).map(box => `${describe(box)} is too narrow for its content`)
   for (const control of scope.querySelectorAll('a[href], button, input, select, summary, textarea')) {
     if (!control.checkVisibility() || control.matches('.skip')) continue
     const { height, left, right, bottom } = (control.closest('label') ?? control).getBoundingClientRect()

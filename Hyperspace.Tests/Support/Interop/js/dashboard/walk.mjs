@@ -295,7 +295,7 @@ try {
   await page.getByText(messages[1]).waitFor()
   await page.getByRole('button', { name: 'Accept' }).click()
   await page.getByText('No run is waiting').waitFor()
-  await page.goBack()
+  await page.evaluate(() => history.go(-3))
   await page.getByLabel('Verdict', { exact: true }).selectOption('failed')
   await lesson(messages[0]).getByText('Use payment-operations.').waitFor()
   seen.feedback = (await sell('runs.list', { taskType: 'triage' })).flatMap(run => run.feedback.map(f => `${f.by} ${f.reward} ${f.correction ?? ''}`.trim())).sort()
