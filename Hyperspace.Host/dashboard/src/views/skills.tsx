@@ -61,7 +61,7 @@ export function Skills() {
     }
     return [
       folders.length > 0
-        ? { label: 'Uninstall', text: 'The skill is removed from this machine only. Files that you edited stay.', run: () => peer.skills.remove({ name, uninstallOnly: true }) }
+        ? { label: 'Uninstall', text: 'The skill is removed from this machine only, and following its circle no longer installs it. Files that you edited stay. Install undoes this.', run: () => peer.skills.remove({ name, uninstallOnly: true }) }
         : status !== 'pending' && { label: 'Install', text: 'This machine’s coding agents load the skill in their next session. Executable content is shown first. Uninstall undoes this.', run: install },
       isAdmin && !approved && { label: 'Approve', text: `The members of ${audience} who follow the circle receive this version. Take down erases it again.`, run: () => peer.lessons.review({ ids: [version], decision: 'approve' }) },
       author === self
@@ -77,7 +77,7 @@ export function Skills() {
         {circles.map(({ name }) => {
           const stop = page.data?.following.includes(name) ?? false
           const label = stop ? 'Unfollow' : 'Follow'
-          const text = stop ? 'This machine gets no more updates. Installed skills stay. Follow undoes this.' : 'Approved skills are installed, updated and taken down on this machine automatically. Executable content waits for your approval. Unfollow ends this.'
+          const text = stop ? 'This machine gets no more updates. Installed skills stay. Follow undoes this.' : 'Approved skills are installed, updated and taken down on this machine automatically, except those that you uninstalled. Executable content waits for your approval. Unfollow ends this.'
           return <button key={name} onClick={() => setAction({ label, subject: name, text, run: () => peer.skills.follow({ audience: name, stop }) })}>{label} {name}</button>
         })}
       </div>

@@ -176,6 +176,23 @@ test('A written lesson is added, replaced in a conflict and erased, as its dialo
   await expectDelivered(both, 'deploy', [])
 })
 
+test('Keep both ends a conflict at both peers, and the list’s second page survives a reload', async t => {
+  await member.call('lessons.add', { text: 'Never restart the mail server at noon.', taskType: 'mail' })
+  const rival = await member.call('lessons.add', { text: 'Restart the mail server at noon.', taskType: 'mail' })
+  const page = await openDashboard(t, browser, member, 'lessons/conflicting')
+  await confirm(action(page, 'Keep both', rival), 'lesson-keep', 'Confirm')
+  await sync(member, admin)
+  for (const peer of both) assert.deepEqual((await peer.call('lessons.get', { id: rival.id })).conflicts, [])
+
+  for (let i = 0; i < 51; i++) await member.call('lessons.add', { text: `Shelf ${i} holds item ${i}.`, taskType: 'stock', audience: 'private' })
+  await page.goto(`${member.url}#/lessons/active/stock`)
+  await page.getByRole('button', { name: 'Next' }).click()
+  await page.reload()
+  await page.getByText('51 to 51 of 51').waitFor()
+  await page.getByRole('button', { name: 'Previous' }).click()
+  await page.getByText('1 to 50 of 51').waitFor()
+})
+
 test('Freeze holds a later lesson at both peers, and the held lesson links to Resume', async t => {
   await teach(admin, 'frozen', 'Greet the customer by name.')
   const page = await openDashboard(t, browser, admin, 'runs/frozen')

@@ -162,6 +162,7 @@ try {
 
   // Contradict a lesson, and keep both.
   await sell('lessons.add', { text: 'Ship C++ before a weekend.' })
+  await page.getByLabel('Search lessons').fill('')
   await page.getByLabel('Evidence').selectOption('conflicting')
   await act('May contradict: Never ship', 'Keep both', undefined, 'Confirm')
   await page.getByText('No matching lessons').waitFor()
