@@ -34,7 +34,7 @@ public sealed class LessonCatalogTests
         var directory = new FakePeerDirectory();
         RequestScope.Begin(ApiCaller.Anonymous);
         using var usage = new UsageLog(null!, TimeProvider.System, NullLogger<UsageLog>.Instance);
-        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new FakeTools(), null!, usage, null!);
+        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new FakeTools(), null!, usage, null!, null!, null!, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 
         Assert.Equal("aaaaaa12", (await lessons.ResolveAsync("AAAAAA1", default)).Id);
