@@ -25,6 +25,7 @@ public sealed record ReviewNext(
 /// <param name="Rating">The caller's saved rating of the run, or null. A rating of a member's run is stored at that member, and is not returned.</param>
 /// <param name="InputText">The run's input as it is stored. Unlike parsed JSON, it keeps the digits of numbers and the order of fields.</param>
 /// <param name="OutputText">The run's answer as it is stored.</param>
+/// <param name="Accepted">The latest 20 runs that the caller accepted, newest first.</param>
 public sealed record ReviewQueue(
     string? Reviewer,
     Run? Run,
@@ -34,8 +35,14 @@ public sealed record ReviewQueue(
     string? Notice = null,
     ReviewerRating? Rating = null,
     string? InputText = null,
-    string? OutputText = null
+    string? OutputText = null,
+    IReadOnlyList<AcceptedRun>? Accepted = null
 );
+
+/// <summary>A run that the caller accepted.</summary>
+/// <param name="RunId">The run's ID.</param>
+/// <param name="Task">The start of the run's task.</param>
+public sealed record AcceptedRun(string RunId, string Task);
 
 /// <summary>A reviewer's own rating of a run.</summary>
 /// <param name="Reward">The reward, from 0 to 1.</param>

@@ -83,7 +83,7 @@ public sealed class ReviewDesk
         return (null, 0);
 
         bool IsWaiting(LoggedRun run) =>
-            run is { AwaitsReview: true, Playbook.TaskType: not TaskTypes.Default }
+            run is { AwaitsReview: true, IsDismissed: false, Playbook.TaskType: not TaskTypes.Default }
             && run.IsIn(reviewer.Scope)
             && !skipped.Contains(run.Locator)
             && IsOffered(run);
@@ -123,15 +123,9 @@ public sealed class ReviewDesk
     public List<TracedCorrection> ListCorrections(Reviewer reviewer)
     {
         var own =
-            from key in reviewer.Scope.TaskTypes?.SelectMany(type => _store.ListPlaybooks(type)) ?? _store.ListPlaybooks()
-            where reviewer.Scope.Includes(key.Audience)
-            let progress = _store.GetReflection(key)
-            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded, Reading.Paired]
-            from run in _store.ListRated(key, model: null, reading, RunLogLimits.MaxReadRuns)
-            from feedback in run.Feedback
-            where reviewer.Wrote(feedback) && (feedback.Correction.Length > 0 || Verdict.Accepts(feedback.Reward) is false)
-            orderby feedback.TimeMs descending, run.IsConversation
-            select (Run: run, Correction: feedback.AsTyped, Progress: progress);
+            from item in ListRatings(reviewer, [Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded, Reading.Paired])
+            where item.Feedback.Correction.Length > 0 || Verdict.Accepts(item.Feedback.Reward) is false
+            select (item.Run, Correction: item.Feedback.AsTyped, item.Progress);
 
         // The reviewer rated a paired task, and amends it. The model reads its worker's run, which has a copy of the feedback.
         var traced =
@@ -153,6 +147,22 @@ public sealed class ReviewDesk
         ];
     }
 
+    /// <summary>Returns the IDs and tasks of the latest runs that a reviewer accepted, newest first.</summary>
+    public List<(string RunId, string Task)> ListAccepted(Reviewer reviewer)
+    {
+        var own = ListRatings(reviewer, [Reading.Acceptance, Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded, Reading.Paired]);
+        var runs =
+            from item in own
+            where item.Feedback.Correction.Length == 0 && Verdict.Accepts(item.Feedback.Reward) is true
+            let content = _store.FindContent(item.Run.Number)
+            where content is not null
+            select content;
+
+        // A worker's run has a copy of its task's rating.
+        var distinct = runs.DistinctBy(content => content.WorkerRunId.Length > 0 ? content.WorkerRunId : content.Id);
+        return [.. distinct.Take(MaxCorrections).Select(content => (content.Id, content.Run.Input))];
+    }
+
     /// <summary>Returns whether a review link rated one of the stored runs that a lesson cites.</summary>
     public bool HasRated(string link, IEnumerable<string> locators) =>
         locators.Where(TrajectoryRules.IsTrajectoryId).Any(locator => _store.Find(locator)?.Feedback.Any(feedback => feedback.Link == link) == true);
@@ -165,6 +175,18 @@ public sealed class ReviewDesk
         let settings = _store.FindContent(run.Number)?.GatewaySettings
         where !string.IsNullOrEmpty(settings)
         select new GatewayModel(key, run.TokenId!, run.Model!, settings);
+
+    /// <summary>Returns a reviewer's ratings of the latest runs in some queues, newest first. A task precedes its worker's run.</summary>
+    private IEnumerable<(LoggedRun Run, Feedback Feedback, Journal.ReflectionProgress Progress)> ListRatings(Reviewer reviewer, Reading[] queues) =>
+        from key in reviewer.Scope.TaskTypes?.SelectMany(type => _store.ListPlaybooks(type)) ?? _store.ListPlaybooks()
+        where reviewer.Scope.Includes(key.Audience)
+        let progress = _store.GetReflection(key)
+        from reading in queues
+        from run in _store.ListRated(key, model: null, reading, RunLogLimits.MaxReadRuns)
+        from feedback in run.Feedback
+        where reviewer.Wrote(feedback)
+        orderby feedback.TimeMs descending, run.IsConversation
+        select (run, feedback, progress);
 
     // A task stands for its own worker's run, and a failed task has no answer to review.
     private bool IsOffered(LoggedRun run) =>

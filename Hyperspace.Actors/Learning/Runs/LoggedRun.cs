@@ -153,6 +153,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>Whether no reviewer has rated the run since it was recorded.</summary>
     public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 });
 
+    /// <summary>Whether the application, such as a table that has replaced the answer, wants no review. A person's withdrawal has a rater or a link.</summary>
+    public bool IsDismissed => AllFeedback.Any(item => item is { IsWithdrawn: true, IsReviewer: true, Link: "", Rater.IsEmpty: true });
+
     /// <summary>The corrections of the raters who decide.</summary>
     public IEnumerable<string> Corrections =>
         Feedback.Where(item => item.IsReviewer == IsReviewed && !string.IsNullOrWhiteSpace(item.Correction)).Select(item => item.Correction);

@@ -52,7 +52,10 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Rev
             earlier.Add(new(turn, ToApi(await desk.FindAsync(earlierId, reviewer), rating: null)?.Steps ?? []));
         }
 
-        var queue = new Dto.ReviewQueue(link, run, earlier, corrections, waiting, Rating: rating, InputText: next?.Run.Input, OutputText: next?.Run.Output);
+        var queue = new Dto.ReviewQueue(link, run, earlier, corrections, waiting, Rating: rating, InputText: next?.Run.Input, OutputText: next?.Run.Output)
+        {
+            Accepted = [.. desk.ListAccepted(reviewer).Select(item => new Dto.AcceptedRun(item.RunId, Truncation.ToLength(item.Task, MaxTaskLength)))],
+        };
         if (run is null && link is not null)
         {
             return queue with { Notice = await ExplainOtherAudienceAsync(reviewer) };

@@ -73,9 +73,11 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         try
         {
             await runner.CollectAsync();
-            await LearnAsync(form, rows, served);
+            var teacher = new TableTeacher(api, journal, options, _report, cli.Token);
+            await LearnAsync(teacher, form, rows, served);
             redone = options.Redoes ? SelectRedone(rows, setup) : [];
             await AnswerAsync(runner, [.. rows.Take(options.Limit).Where(row => row is { HasAnswer: false, IsDeleted: false }), .. redone], connection);
+            await teacher.DismissReplacedAsync(rows);
             _report.Reserved = await _session.CloseAsync(cli.Parsed.Tokens.Select(token => token.Value), cli.Token);
         }
         catch (OperationCanceledException) when (cli.Token.IsCancellationRequested)
@@ -117,7 +119,7 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
         return setup;
     }
 
-    private async Task LearnAsync(ReviewForm? form, List<BatchRow> rows, ServedModel? served)
+    private async Task LearnAsync(TableTeacher teacher, ReviewForm? form, List<BatchRow> rows, ServedModel? served)
     {
         if (journal.Attempts.Count == 0)
         {
@@ -126,7 +128,6 @@ internal sealed class BatchCommand(CommandContext cli, BatchOptions options, Bat
 
         // A URL need not list its models again for each request.
         var model = options.Model is { Url: not null } ? options.Model with { Name = served!.Name } : options.Model;
-        var teacher = new TableTeacher(api, journal, options, _report, cli.Token);
         await teacher.LearnAsync(model is null ? null : new LearningReadCorrections(options.TaskType, _session.Id, model, options.Prompt), form, rows);
     }
 

@@ -57,6 +57,9 @@ internal sealed record Review(string? Answer, string Remark)
     public const double Neutral = 0.5;
 
     public static readonly Review None = new(null, "");
+
+    /// <summary>Returns whether a remark only accepts the answer.</summary>
+    public static bool IsAcceptance(string remark) => remark.TrimEnd('.', '!').Equals(Accepted, StringComparison.OrdinalIgnoreCase);
 }
 
 /// <summary>The state of an <see cref="Attempt"/>.</summary>
@@ -118,6 +121,13 @@ internal sealed record Attempt(int Number, string Row, string Setup, string Task
 
     /// <summary>The review that an imported one replaces, until the results file is written.</summary>
     public Review? Replaced { get; init; }
+
+    /// <summary>The file's own review, which returns if the imported one is withdrawn.</summary>
+    public Review? Overruled { get; init; }
+
+    /// <summary>Whether the answer has left the results, and the peer was told to offer it to no reviewer.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDismissed { get; init; }
 
     /// <summary>Returns whether a row's review in the results file is from before the imported one, and so no decision of the file's reader.</summary>
     public bool Outdates(Review shown) => IsImported && shown != (Review ?? Review.None) && (shown == Review.None || shown == Replaced);

@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Cli.Batch;
 internal sealed record BrowserReview(Attempt Attempt, Review Review, DateTimeOffset RatedAt);
 
 /// <summary>Reads the ratings that reviewers gave a table's rows on the Review page.</summary>
-internal sealed class BrowserReviews(ApiClient api, BatchJournal journal)
+internal sealed class BrowserReviews(ApiClient api, BatchJournal journal, AnswerSchema? schema)
 {
     private const string Wrong = "wrong";
 
@@ -44,13 +44,30 @@ internal sealed class BrowserReviews(ApiClient api, BatchJournal journal)
             return null;
         }
 
-        // One reviewer's acceptance must not hide another's correction.
-        var chosen = ratings.MaxBy(rating => (rating.Correction is not null, rating.Reward < Review.Neutral, rating.Reward > Review.Neutral, rating.At))!;
         var ratedAt = ratings.Max(rating => rating.At);
-        var review = ToReview(chosen, attempt, run.Answer);
+        if (ratedAt <= attempt.ImportedAt)
+        {
+            return null;
+        }
 
         // A withdrawn rating removes only the review that it had brought.
-        return ratedAt <= attempt.ImportedAt || (review == Review.None && !attempt.IsImported) ? null : new(attempt, review, ratedAt);
+        var review = Combine([.. ratings.OrderByDescending(rating => rating.At).Select(rating => ToReview(rating, attempt, run.Answer))]);
+        return review == Review.None && !attempt.IsImported ? null : new(attempt, review, ratedAt);
+    }
+
+    /// <summary>Returns the newest corrected answer with every reviewer's words. An acceptance counts only if nobody objects.</summary>
+    private static Review Combine(List<Review> reviews)
+    {
+        var answers = reviews.Select(review => review.Answer).OfType<string>().Distinct().ToList();
+        var others = answers.Skip(1).Select(answer => $"Another reviewer's answer: {JsonText.ToCell(StrictJson.ParseNode(answer))}");
+        var remarks = reviews.Select(review => review.Remark).Distinct().ToList();
+        var words = string.Join(" | ", remarks.Except(["", Wrong, Review.Accepted]).Concat(others));
+        if (answers.Count > 0 || words.Length > 0)
+        {
+            return new(answers.FirstOrDefault(), words);
+        }
+
+        return new(null, Array.Find([Wrong, Review.Accepted], remarks.Contains) ?? "");
     }
 
     private Review ToReview(Client.Api.RunFeedback rating, Attempt attempt, string shown)
@@ -66,21 +83,29 @@ internal sealed class BrowserReviews(ApiClient api, BatchJournal journal)
         }
 
         // Only a rating that fails the answer replaces it.
+        var isFailed = rating.Reward < Review.Neutral;
         var parts = CorrectionParts.Parse(text);
-        parts = rating.Reward < Review.Neutral || parts.Answer.Length == 0 ? parts : new("", text);
+        parts = isFailed || parts.Answer.Length == 0 ? parts : new("", text);
         var original = StrictJson.ParseNode(attempt.Answer!);
         var answer = parts.Answer.Length == 0 ? original : Apply(parts.Answer, original, shown, journal.Setups[attempt.Setup].Members);
-        if (answer is null || Array.Exists(Omissions, mark => JsonText.ToCell(answer).Contains(mark) && !JsonText.ToCell(original).Contains(mark)))
+        if (answer is null || !CanReplace(original, answer))
         {
             return new(null, text.Trim());
         }
 
-        var review = new Review(JsonNode.DeepEquals(answer, original) ? null : answer.ToJsonString(JsonText.Plain), parts.Remark.Trim());
+        var remark = isFailed && Review.IsAcceptance(parts.Remark.Trim()) ? "" : parts.Remark.Trim();
+        var review = new Review(JsonNode.DeepEquals(answer, original) ? null : answer.ToJsonString(JsonText.Plain), remark);
         return review == Review.None ? new(null, Wrong) : review;
     }
 
+    private bool CanReplace(JsonNode? original, JsonNode answer) =>
+        !Array.Exists(Omissions, mark => JsonText.ToCell(answer).Contains(mark) && !JsonText.ToCell(original).Contains(mark))
+        && (Matches(answer) || !Matches(original));
+
+    private bool Matches(JsonNode? answer) => schema?.FindMismatch(answer?.ToJsonString() ?? "null") is null;
+
     /// <summary>Returns the answer with a reviewer's changes, or null if the text cannot be one.</summary>
-    private static JsonNode? Apply(string text, JsonNode? original, string shown, string[] members)
+    private JsonNode? Apply(string text, JsonNode? original, string shown, string[] members)
     {
         if (members.Length == 0)
         {
@@ -96,9 +121,18 @@ internal sealed class BrowserReviews(ApiClient api, BatchJournal journal)
         var answer = original?.DeepClone() as JsonObject ?? [];
         foreach (var member in members.Where(member => !JsonNode.DeepEquals(corrected[member], before?[member])))
         {
+            // The page does not know the type of an empty field, so it sends digits as a number.
+            answer[member] = JsonText.ToCell(corrected[member]);
+            var allowsText = before?[member] is null && Matches(answer);
             answer[member] = corrected[member]?.DeepClone();
+            if (allowsText && !Matches(answer))
+            {
+                answer[member] = JsonText.ToCell(corrected[member]);
+            }
         }
 
-        return answer;
+        // A field that has no column must not be dropped.
+        var hasOtherField = corrected.Any(field => !members.Contains(field.Key) && !JsonNode.DeepEquals(field.Value, before?[field.Key]));
+        return hasOtherField ? null : answer;
     }
 }

@@ -46,16 +46,32 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         report.Notes.AddRange(report.Unread > 0 && report.Notes.Count == 0 ? [status!.Progress.Summary.Split('\n')[^1]] : []);
     }
 
+    /// <summary>Takes the answers that the results no longer show out of the Review page's queue.</summary>
+    public async Task DismissReplacedAsync(List<BatchRow> rows)
+    {
+        var shown = rows.Select(row => row.Shown?.Number).ToHashSet();
+        var replaced = journal.Attempts.Where(attempt => attempt is { Answer: not null, Review: null, IsDismissed: false } && !shown.Contains(attempt.Number));
+        var limits = new ParallelOptions { MaxDegreeOfParallelism = options.AtOnce, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(replaced.ToList(), limits, async (attempt, _) =>
+            journal.Save(await RateAsync(attempt, Review.None) with { IsDismissed = true })
+        );
+    }
+
     /// <summary>Sends the reviews that are new in the form, and takes over those that are new on the Review page.</summary>
     private async Task ExchangeReviewsAsync(ReviewForm? form, List<BatchRow> rows)
     {
         using var progress = ProgressIndicator.Start("Reading the reviews");
         var editedLines = form is null ? [] : await RateAsync(form, rows);
-        foreach (var (attempt, review, ratedAt) in await new BrowserReviews(api, journal).ListNewAsync(options.TaskType, cancellationToken))
+        var keys = rows.Select(row => row.Key).ToHashSet();
+        foreach (var (attempt, review, ratedAt) in await new BrowserReviews(api, journal, options.Schema).ListNewAsync(options.TaskType, cancellationToken))
         {
             var seen = attempt with { ImportedAt = ratedAt };
             var isSame = review == (attempt.Review ?? Review.None);
-            if (!isSame && editedLines.TryGetValue(attempt.Number, out var line))
+            if (!keys.Contains(attempt.Row))
+            {
+                report.Notes.Add($"{attempt.TaskId} was reviewed in the browser, but its row has changed or left the table. The review only teaches.");
+            }
+            else if (!isSame && editedLines.TryGetValue(attempt.Number, out var line))
             {
                 report.Conflicts.Add(line);
             }
@@ -87,7 +103,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
             var isResolved = attempt!.Obstacle?.StartsWith(Mismatch, StringComparison.Ordinal) == true && FindObstacle(attempt, edit!.Review) is null;
             if (edit!.Review != (attempt.Review ?? Review.None) || isResolved)
             {
-                attempt = journal.Save(await RateAsync(attempt with { IsImported = false, Replaced = null }, edit.Review));
+                attempt = journal.Save(await RateAsync(attempt with { IsImported = false, Replaced = null, Overruled = null }, edit.Review));
                 editedLines[attempt.Number] = line;
             }
 
@@ -102,27 +118,22 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
 
     private async Task<Attempt> ImportAsync(Attempt attempt, Review review)
     {
-        // The table's own earlier rating would otherwise count as a second reviewer who disagrees.
-        if (attempt is { IsImported: false, Review: not null })
+        // The table's own rating would count as a second reviewer who disagrees, so it stands only while the browser has none.
+        var own = attempt.IsImported ? attempt.Overruled : attempt.Review;
+        if (own is not null)
         {
-            await RateAsync(attempt, Review.None);
+            await RateAsync(attempt, review == Review.None ? own : Review.None);
         }
 
         report.Imported++;
-        if (FindObstacle(attempt, review) is { } mismatch)
-        {
-            report.Notes.Add($"{attempt.TaskId} was reviewed in the browser. {mismatch}");
-        }
-
+        var shown = review == Review.None ? own : review;
         var replaced = attempt.Replaced ?? attempt.Review ?? Review.None;
-        return attempt with { Review = review == Review.None ? null : review, Obstacle = null, IsImported = true, Replaced = replaced };
+        return attempt with { Review = shown, Obstacle = null, IsImported = true, Replaced = replaced, Overruled = own };
     }
-
-    private static bool IsAcceptance(string remark) => remark.TrimEnd('.', '!').Equals(Review.Accepted, StringComparison.OrdinalIgnoreCase);
 
     private static (double Reward, object? Correction) ToRating(Review review)
     {
-        var remark = IsAcceptance(review.Remark) ? "" : review.Remark;
+        var remark = Review.IsAcceptance(review.Remark) ? "" : review.Remark;
         var answer = review.Answer is null or Review.Cleared ? null : StrictJson.ParseNode(review.Answer);
         return (answer, remark) switch
         {
@@ -164,7 +175,7 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
         {
             _ when review == Review.None => null,
             _ when attempt.Answer is null => $"The row has no answer of a worker to correct. {Unused}",
-            { Answer: Review.Cleared } => review.Remark.Length > 0 && !IsAcceptance(review.Remark)
+            { Answer: Review.Cleared } => review.Remark.Length > 0 && !Review.IsAcceptance(review.Remark)
                 ? null
                 : "The answer was emptied. Type the right one, or a remark.",
             { Answer: { } answer } when options.Schema?.FindMismatch(attempt.Answer) is null && options.Schema?.FindMismatch(answer) is { } mismatch =>

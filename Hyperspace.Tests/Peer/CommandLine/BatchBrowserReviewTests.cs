@@ -90,16 +90,69 @@ public sealed class BatchBrowserReviewTests : BatchTest
     }
 
     [Fact]
-    public async Task Second_reviewers_acceptance_hides_no_correction()
+    public async Task Other_reviewers_acceptance_and_remark_hide_no_correction()
     {
         await RunAsync();
         await RateAsync(0, false, "Use billing.");
         await RateAsync(0, true, rater: "eve");
+        await RateAsync(0, false, "Remark: Not sure.", rater: "finn");
+        await RateAsync(1, false, "Use risk.");
+        await RateAsync(1, false, "Use cards.", rater: "eve");
+        await RateAsync(2, false, "Remark: OK");
         File.Delete(Folder.Results);
 
         await RunAsync();
 
-        Assert.Equal("Use billing.", Folder.Column("answer")[0]);
+        Assert.Equal(["Use billing.", "Use cards."], Folder.Column("answer")[..2]);
+        Assert.Equal(["Not sure.", "Another reviewer's answer: Use risk.", "wrong", ""], Folder.Column("review"));
+    }
+
+    [Fact]
+    public async Task Correction_that_the_schema_refuses_becomes_a_remark_and_digits_fill_an_empty_text()
+    {
+        Folder.Write("schema.json", """{"properties": {"kind": {"enum": ["a", "b"]}, "order": {"type": ["string", "null"]}}}""");
+        Provider.Override = request => new(GetRow(request.Body) is null ? """{"lessons": []}""" : """{"kind": "a", "order": null}""");
+        await RunAsync(0, "--schema", "schema.json");
+        await RateAsync(0, false, """{"kind":"b","order":12345}""");
+        await RateAsync(1, false, """{"kind":"c","order":null}""");
+
+        await RunAsync(0, "--schema", "schema.json");
+
+        Assert.Equal(["b", "a"], Folder.Column("kind")[..2]);
+        Assert.Equal("12345", Folder.Column("order")[0]);
+        Assert.Equal(["", """{"kind":"c","order":null}"""], Folder.Column("review")[..2]);
+    }
+
+    [Fact]
+    public async Task Replaced_answers_leave_the_queue()
+    {
+        await RunAsync();
+        Provider.Override = _ => new("Use risk.");
+        await RunAsync(0, "--redo");
+        Folder.WriteTable("fees", "cards", "fees", "loans");
+
+        await RunAsync();
+
+        var queue = await Peer.CallAsync(new ReviewNext());
+        Assert.Equal((4, "Use risk."), (queue.Waiting, queue.OutputText));
+        Assert.All(await Peer.CallAsync(new RunsList(BatchFolder.TaskType)), run => Assert.Empty(run.Feedback!));
+    }
+
+    [Fact]
+    public async Task Undoing_a_rating_restores_the_review_of_the_file()
+    {
+        await RunAsync();
+        Folder.Edit(rows => rows[0]["answer"] = "Use billing.");
+        await RunAsync();
+        await RateAsync(0, true);
+        await RunAsync();
+        Assert.Equal("Use general.", Folder.Column("answer")[0]);
+
+        await Peer.CallAsync(new LearningFeedback(Folder.Column("task_id")[0], 0.5, By: "reviewer", Rater: "dana", Withdraw: true));
+        await RunAsync();
+
+        Assert.Equal(("Use billing.", ""), (Folder.Column("answer")[0], Folder.Column("review")[0]));
+        Assert.Equal("Use billing.", Assert.Single(Assert.Single(await Peer.CallAsync(new RunsList(BatchFolder.TaskType))).Feedback!).Correction);
     }
 
     [Fact]

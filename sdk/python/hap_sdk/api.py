@@ -331,6 +331,15 @@ class AbortedWork(Record):
     """The number of tool calls that were running or waiting."""
 
 
+class AcceptedRun(Record):
+    """A run that the caller accepted."""
+
+    run_id: str
+    """The run's ID."""
+    task: str
+    """The start of the run's task."""
+
+
 class AccountBalance(Record):
     """The balance of an account in one currency."""
 
@@ -2374,6 +2383,8 @@ class ReviewQueue(Record):
     """The run's input as it is stored. Unlike parsed JSON, it keeps the digits of numbers and the order of fields."""
     output_text: Optional[str]
     """The run's answer as it is stored."""
+    accepted: Optional[List[AcceptedRun]]
+    """The latest 20 runs that the caller accepted, newest first."""
 
 
 class ReviewResult(Record):

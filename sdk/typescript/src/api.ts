@@ -987,7 +987,7 @@ export interface LearningFeedbackParams {
   ratedAt?: string | null | undefined
   /** A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected answer. */
   remark?: string | null | undefined
-  /** Whether to withdraw the rater's earlier feedback instead. The reward, the correction and the remark are then ignored. Default: false. */
+  /** Whether to withdraw the rater's earlier feedback instead, whatever the reward and the texts are. From a reviewer without a rater or a link, it also takes the run out of the review queue. Default: false. */
   withdraw?: boolean | null | undefined
 }
 
@@ -2613,6 +2613,14 @@ export interface AbortedWork {
   tasks: number
   /** The number of tool calls that were running or waiting. */
   calls: number
+}
+
+/** A run that the caller accepted. */
+export interface AcceptedRun {
+  /** The run's ID. */
+  runId: string
+  /** The start of the run's task. */
+  task: string
 }
 
 /** The balance of an account in one currency. */
@@ -4503,6 +4511,8 @@ export interface ReviewQueue {
   inputText?: string | null
   /** The run's answer as it is stored. */
   outputText?: string | null
+  /** The latest 20 runs that the caller accepted, newest first. */
+  accepted?: AcceptedRun[] | null
 }
 
 /** The result of a review. */

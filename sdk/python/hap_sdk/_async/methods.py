@@ -650,8 +650,8 @@ class LearningMethods(Methods):
         rated_at: The time of the rating. If its rater has been erased since, the feedback is rejected.
         remark: A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected
             answer.
-        withdraw: Whether to withdraw the rater's earlier feedback instead. The reward, the correction and the remark are then ignored.
-            Default: False.
+        withdraw: Whether to withdraw the rater's earlier feedback instead, whatever the reward and the texts are. From a reviewer
+            without a rater or a link, it also takes the run out of the review queue. Default: False.
         """
         params = {
             "runId": run_id,

@@ -51,8 +51,13 @@ function validate(field: Member, value: string): string | undefined {
   return field.json.startsWith('[') ? 'Enter a JSON list, such as ["a", "b"], or null.' : 'Enter a JSON object, such as {"a": 1}, or null.'
 }
 
-function readObject(output: string, base: string, draft: Draft): Edit {
+/** Appends empty fields to a JSON object that has at least one. */
+const addFields = (json: string, names: string[]): string => json.replace(/\}\s*$/, end => names.map(name => `,${JSON.stringify(name)}:null`).join('') + end)
+
+function readObject(output: string, saved: string, draft: Draft): Edit {
   const typed = new Map(Object.entries(draft.fields ?? {}))
+  const known = new Set(listFields(saved).map(field => field.name))
+  const base = addFields(saved, [...typed.keys()].filter(name => !known.has(name)))
   const getValue = (field: Member): string => typed.get(field.name) ?? toValue(field)
   const originals = new Map(listFields(output).map(field => [field.name, toValue(field)]))
   const fields = listFields(base).map(field => ({
@@ -65,7 +70,7 @@ function readObject(output: string, base: string, draft: Draft): Edit {
   const json = replaceFields(base, field => toJson(field, getValue(field)))
   const isOriginal = fields.length === originals.size && fields.every(field => originals.get(field.name) === field.value)
   const valid = fields.some(field => field.problem) ? undefined : json
-  return { fields, text: '', isChanged: json !== base, correction: isOriginal ? null : valid }
+  return { fields, text: '', isChanged: json !== saved, correction: isOriginal ? null : valid }
 }
 
 function readText(output: string, saved: string | null, draft: Draft): Edit {

@@ -26,6 +26,7 @@ export function Editor({ of: answer, draft, remarkArea, onChange }: EditorProps)
       ) : (
         <textarea aria-labelledby={id} rows={1} value={answer.text} onInput={event => onChange({ ...draft, text: event.currentTarget.value })} />
       )}
+      {answer.fields.length > 0 && <AddField known={answer.fields} onAdd={name => change(name, '')} />}
       <b id={`${id}-remark`}>Remark</b>
       <textarea
         ref={remarkArea}
@@ -36,6 +37,25 @@ export function Editor({ of: answer, draft, remarkArea, onChange }: EditorProps)
         onInput={event => onChange({ ...draft, remark: event.currentTarget.value })}
       />
     </div>
+  )
+}
+
+/** Adds a field that the agent left out. */
+function AddField({ known, onAdd }: { known: AnswerField[]; onAdd(name: string): void }): JSX.Element {
+  function submit(event: Event & { currentTarget: HTMLFormElement }): void {
+    event.preventDefault()
+    const name = (new FormData(event.currentTarget).get('name') as string).trim()
+    if (name && !known.some(field => field.name === name)) onAdd(name)
+    event.currentTarget.reset()
+  }
+  return (
+    <details class="add-field">
+      <summary>Add a field</summary>
+      <form class="search" onSubmit={submit}>
+        <input name="name" aria-label="Name of the field" required />
+        <button type="submit">Add</button>
+      </form>
+    </details>
   )
 }
 

@@ -1,9 +1,9 @@
 import type { JSX } from 'preact'
-import type { ReviewedCorrection } from '../../../../../sdk/typescript/src/api'
+import type { AcceptedRun, ReviewedCorrection } from '../../../../../sdk/typescript/src/api'
 import { Card, Empty } from '../../components'
 import { summarize } from '../../json-text'
 import { TaughtLesson } from '../taught'
-import { type Draft, drafts, removeDraft } from './storage'
+import { type Draft, discardDraft, drafts } from './storage'
 
 const describeDraft = ({ text = '', fields = {}, remark = '' }: Draft): string =>
   [text, ...Object.entries(fields).map(([name, value]) => `${name}: ${value}`), remark].filter(Boolean).join(', ') || 'An emptied answer'
@@ -24,7 +24,7 @@ export function Drafts({ except, onOpen }: { except: string | null; onOpen(runId
                 <button type="button" class="plain" onClick={() => onOpen(runId, taskType)}>
                   Continue
                 </button>
-                <button type="button" class="plain" onClick={() => removeDraft(runId)}>
+                <button type="button" class="plain" onClick={() => discardDraft(runId)}>
                   Discard draft
                 </button>
               </small>
@@ -32,6 +32,28 @@ export function Drafts({ except, onOpen }: { except: string | null; onOpen(runId
           </li>
         ))}
       </ul>
+    </Card>
+  )
+}
+
+const RunButton = ({ task, onClick }: { task: string; onClick(): void }): JSX.Element => (
+  <p>
+    <button type="button" class="plain" title="Show or change your rating" onClick={onClick}>
+      {summarize(task).split('\n')[0] || 'Run without a task description'}
+    </button>
+  </p>
+)
+
+/** The answers that the reviewer accepted last. Renders nothing without any. */
+export function Accepted({ of: runs, onOpen }: { of: AcceptedRun[]; onOpen(runId: string): void }): JSX.Element | null {
+  if (runs.length === 0) return null
+  return (
+    <Card title="You accepted">
+      <div class="runs">
+        {runs.map(({ runId, task }) => (
+          <RunButton key={runId} task={task} onClick={() => onOpen(runId)} />
+        ))}
+      </div>
     </Card>
   )
 }
@@ -45,11 +67,7 @@ export const Corrections = (props: { of: ReviewedCorrection[]; onOpen(runId: str
         <li key={runId}>
           <div>
             <div class="runs">
-              <p>
-                <button type="button" class="plain" title="Show or change your rating" onClick={() => props.onOpen(runId)}>
-                  {summarize(task).split('\n')[0] || 'Run without a task description'}
-                </button>
-              </p>
+              <RunButton task={task} onClick={() => props.onOpen(runId)} />
               <p>
                 <b>You:</b> {[summarize(text), remark].filter(Boolean).join('\n') || 'marked it as wrong'}
               </p>

@@ -5,11 +5,11 @@ import { useQuery } from '../../data'
 import { count, number } from '../../format'
 import { peer } from '../../peer'
 import { useFilter } from '../../route'
-import { Corrections, Drafts } from './history'
+import { Accepted, Corrections, Drafts } from './history'
 import { Shortcut } from './keys'
 import { type Queue, type Shown, useQueue } from './queue'
 import { describeRating, Rate } from './rate'
-import { draftProblem } from './storage'
+import { discarded, draftProblem } from './storage'
 
 const maxCounted = 1000
 
@@ -35,6 +35,7 @@ export function Review(): JSX.Element {
             {!isReviewPage && <TaskTypes onChange={review.setTaskType} />}
             <Drafts except={shown.queue.run ? shown.runId : null} onOpen={review.openDraft} />
             <Corrections of={shown.queue.corrections} onOpen={review.open} onChanged={review.refresh} />
+            <Accepted of={shown.queue.accepted ?? []} onOpen={review.open} />
           </div>
         </div>
       )}
@@ -60,8 +61,9 @@ function Current({ review, shown }: { review: Queue; shown: Shown }): JSX.Elemen
         <span role="status">
           {progress}
           {lastChange && `, and ${describeRating(lastChange.rating)} the last.`}
+          {discarded.value && <span> A draft was discarded.</span>}
         </span>
-        {lastChange && (
+        {(lastChange || discarded.value) && (
           <Shortcut keys="Control+Z" class="plain" onClick={review.undo}>
             Undo
           </Shortcut>

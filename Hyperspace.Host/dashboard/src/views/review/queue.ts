@@ -4,7 +4,7 @@ import type { ReviewQueue } from '../../../../../sdk/typescript/src/api'
 import { getRater, isReviewPage } from '../../auth'
 import { type CallError, generation, peer } from '../../peer'
 import { useFilter } from '../../route'
-import { drafts, findDraft, findSent, type Rating, rememberSent, removeDraft, type StoredDraft, saveDraft } from './storage'
+import { discarded, drafts, findDraft, findSent, type Rating, rememberSent, removeDraft, type StoredDraft, saveDraft } from './storage'
 
 interface Entry {
   /** The run on the screen, or null for the next one that is waiting. */
@@ -122,11 +122,17 @@ export function useQueue(): Queue {
     if (!(await send(runId, rating))) return
     // Words that were typed during the call are not saved yet.
     if (findDraft(runId) === draft?.draft) removeDraft(runId)
+    discarded.value = undefined
     setLastChange({ runId, rating, before, draft })
     if (isCurrent(runId)) open(null)
   }
 
   async function undo(): Promise<void> {
+    const draft = discarded.value
+    if (draft) {
+      saveDraft(draft)
+      return openDraft(draft.runId, draft.taskType)
+    }
     if (!lastChange || !(await send(lastChange.runId, lastChange.before))) return
     if (lastChange.draft && !findDraft(lastChange.runId)) saveDraft(lastChange.draft)
     setLastChange(undefined)

@@ -7,7 +7,7 @@ import { readAnswer } from './answer'
 import { Editor } from './editor'
 import { Shortcut, startsText, useKeys } from './keys'
 import type { Shown } from './queue'
-import { type Draft, findDraft, type Rating, removeDraft, saveDraft } from './storage'
+import { discardDraft, type Draft, findDraft, type Rating, removeDraft, saveDraft } from './storage'
 
 interface RateProps {
   run: Run
@@ -71,6 +71,12 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
     else void onRate(verdict)
   }
 
+  // In a table's results, the remark "ok" accepts an answer, so it must not fail one here.
+  function save(): void {
+    if (answer.isOriginal && /^ok[.!]*$/i.test(answer.remark.trim())) judge(1)
+    else if (answer.rating) void onRate(answer.rating)
+  }
+
   return (
     <>
       {rating && (
@@ -99,10 +105,10 @@ export function Rate({ run, runId, shown: { queue, rating }, error, onRate, onSk
         {answer.isChanged && !answer.rating && <p class="muted">Enter a valid change to save, or discard your draft to accept the answer.</p>}
         {answer.isChanged ? (
           <>
-            <Shortcut keys="Control+Enter" class="primary" disabled={!answer.rating} onClick={() => answer.rating && onRate(answer.rating)}>
+            <Shortcut keys="Control+Enter" class="primary" disabled={!answer.rating} onClick={save}>
               {answer.isOriginal ? 'Save remark' : 'Save correction'}
             </Shortcut>
-            <button type="button" onClick={() => removeDraft(runId)}>
+            <button type="button" onClick={() => discardDraft(runId)}>
               Discard
             </button>
           </>

@@ -63,11 +63,20 @@ function setDrafts(changed: StoredDraft[]): void {
 }
 
 export function saveDraft(item: StoredDraft): void {
+  if (discarded.value?.runId === item.runId) discarded.value = undefined
   setDrafts([item, ...drafts.value.filter(other => other.runId !== item.runId)])
 }
 
 export function removeDraft(runId: string): void {
   setDrafts(drafts.value.filter(item => item.runId !== runId))
+}
+
+/** The draft that the reviewer discarded last, until the next rating. Undo restores it. */
+export const discarded = signal<StoredDraft | undefined>(undefined)
+
+export function discardDraft(runId: string): void {
+  discarded.value = drafts.value.find(item => item.runId === runId)
+  removeDraft(runId)
 }
 
 type Sent = Rating & { runId: string }

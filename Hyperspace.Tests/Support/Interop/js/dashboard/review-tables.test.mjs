@@ -119,6 +119,19 @@ test('words that are typed on an object become a remark, and its fields stay edi
   await expectValue(page, 'Remark', 'Always use Travel for rail.')
 })
 
+test('a field that the agent left out can be added', async t => {
+  await recordRun(admin, 'missing', 'Code this invoice.', '{"account":"Supplies"}')
+  const page = await places.link(t, browser, admin, 'missing', phone)
+  await page.getByText('Add a field').click()
+  await textbox(page, 'Name of the field').fill('cost center')
+  await button(page, 'Add').click()
+  await textbox(page, 'cost center').fill('Sales')
+  await checkLayout(page, 'review-added-field')
+  await button(page, 'Save correction').click()
+  await page.getByText('No run is waiting').waitFor()
+  assert.deepEqual(await listCorrections('missing'), ['{"account":"Supplies","cost center":"Sales"}'])
+})
+
 test('a plan is reviewed step by step', async t => {
   const taskType = 'planned'
   const steps = Array.from({ length: 250 }, (_, row) => ({ id: `row${row}`, taskType, input: { supplier: `Supplier ${row}` } }))

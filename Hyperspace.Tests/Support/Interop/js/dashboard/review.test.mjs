@@ -162,6 +162,26 @@ test('a correction is stored as typed, and a credential in it stays on this peer
   assert.doesNotMatch(await member.run('runs', 'export'), /hunter2/)
 })
 
+test('a discarded draft returns with Undo, and an accepted run can be amended in a new tab', async t => {
+  const ids = await shareRuns('amend', 1)
+  const page = await places.link(t, browser, admin, 'amend')
+  await textbox(page, 'Remark').fill('A long thought')
+  await button(page, 'Discard').click()
+  await page.keyboard.press('Control+z')
+  await expectValue(page, 'Remark', 'A long thought')
+  await textbox(page, 'Remark').fill('OK')
+  await page.keyboard.press('Control+Enter')
+  await expectVerdict([admin, member], ids['Question 1'], 'accepted')
+
+  const tab = await page.context().newPage()
+  await tab.goto(page.url())
+  await tab.getByRole('region', { name: 'You accepted' }).getByRole('button', { name: 'Question 1' }).click()
+  await tab.getByText('You accepted this answer').waitFor()
+  await checkLayout(tab, 'review-accepted')
+  await button(tab, 'Wrong').click()
+  await expectVerdict([admin, member], ids['Question 1'], 'failed')
+})
+
 test('a refused correction stays in the editor, with the reason', async t => {
   await shareRuns('long', 1)
   const page = await places.link(t, browser, admin, 'long')
