@@ -15,7 +15,7 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
 /// <param name="RatedAt">The time of the rating. If its rater has been erased since, the feedback is rejected.</param>
-/// <param name="Remark">A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected answer.</param>
+/// <param name="Remark">A remark with or without a right answer. It follows the correction after "Remark: ", and is never an expected answer.</param>
 /// <param name="Withdraw">
 /// Whether to withdraw the rater's earlier feedback instead, whatever the reward and the texts are. From a reviewer without a rater or a link, it also takes
 /// the run out of the review queue.

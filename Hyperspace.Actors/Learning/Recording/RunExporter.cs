@@ -86,7 +86,7 @@ public sealed class RunExporter
         _plans = plans;
     }
 
-    /// <summary>Returns the page at a cursor, or the first page for null. It can be limited to this peer's runs with <see cref="ExportedRun.Reviews"/>.</summary>
+    /// <summary>Returns the page at a cursor, or the first page for null. It can be limited to the runs with <see cref="ExportedRun.Reviews"/>.</summary>
     public async Task<Reply<ExportedPage>> ReadAsync(ProjectScope scope, string? taskType, string? cursor, bool isReviewed)
     {
         await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

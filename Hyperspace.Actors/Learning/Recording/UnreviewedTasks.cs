@@ -58,7 +58,7 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, PlanS
             && !_unanswered.ContainsKey(work.Id);
     }
 
-    /// <summary>Returns whether a run records a whole plan that is reviewed by its steps. It knows the plans that <see cref="ListAsync"/> has searched.</summary>
+    /// <summary>Returns whether a run records a whole plan that is reviewed by its steps. Call <see cref="ListAsync"/> first.</summary>
     public bool IsReviewedBySteps(RunContent run) => run is { TaskId.Length: > 0, StepId: "" } && plans.IsListed(run.TaskId);
 
     /// <summary>Returns the ID of a task's or step's run, or else the given ID and whether that names work without a run.</summary>
@@ -73,7 +73,7 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, PlanS
         return store.FindTaskRun(taskId, stepId) is { } runId ? (runId, false) : (id, true);
     }
 
-    /// <summary>Returns a task or step as its run would be stored, under the given ID. Returns null if it has no answer, or the reviewer may not see it.</summary>
+    /// <summary>Returns a task or step as its run would be stored, under the given ID. Returns null if it has no answer or is out of scope.</summary>
     public async Task<ListedRun?> FindAsync(string id, Reviewer reviewer)
     {
         var (taskId, stepId) = await plans.ResolveAsync(id).ConfigureAwait(false);

@@ -96,7 +96,7 @@ internal sealed class ReviewForm(TableFile file, BatchJournal journal)
             .Where(cell => file.Columns.Contains(cell.Key) && !IsJsonOf(cell.Value, row.GetText(cell.Key)))
             .All(cell => !SpreadsheetText.IsCertainlyChanged(file.Fit(JsonText.ToCell(cell.Value)), row.GetText(cell.Key)));
 
-    /// <summary>Returns typed text as a value of the earlier value's kind, if it allows that. A comma before three digits could also separate thousands.</summary>
+    /// <summary>Returns text as a value of the earlier kind, if it can be one. A comma before three digits could also separate thousands.</summary>
     public static JsonNode? ToValue(string text, JsonNode? before, bool isMember) =>
         before?.GetValueKind() switch
         {

@@ -52,7 +52,7 @@ function AddField({ known, onAdd }: { known: AnswerField[]; onAdd(name: string):
     <details class="add-field">
       <summary>Add a field</summary>
       <form class="search" onSubmit={submit}>
-        <input name="name" aria-label="Name of the field" required />
+        <input name="name" aria-label="Name of the field" placeholder="Name" required />
         <button type="submit">Add</button>
       </form>
     </details>
