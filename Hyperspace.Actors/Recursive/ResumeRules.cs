@@ -1,4 +1,6 @@
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -11,6 +13,47 @@ public static class ResumeRules
 {
     /// <summary>The context of a table's session. Only its own command has its model, and knows the rows that have no task yet.</summary>
     public const string TableContext = "hyperspace batch";
+
+    /// <summary>The error message of a denied approval.</summary>
+    internal const string DenialMessage = "The approval was denied. The decision is final, so the steps that depend on it were not run.";
+
+    /// <summary>The end of the error of a step whose own budget is below every price.</summary>
+    internal const string StepBudgetAdvice = "Raise it in the plan, and start a new task.";
+
+    /// <summary>The end of the error of a step that exceeded its own timeout.</summary>
+    internal const string StepTimeoutAdvice = "To wait longer, increase the timeoutMs of the step.";
+
+    /// <summary>Returns the number of a session's failed tasks that have a denied approval.</summary>
+    public static int CountDenied(TaskCounts tasks)
+    {
+        var denial = ErrorText.Format(ErrorCodes.OperationDenied, DenialMessage);
+        return tasks.Failures.Where(group => group.Reason.StartsWith(denial, StringComparison.Ordinal)).Sum(group => group.Count);
+    }
+
+    /// <summary>Explains a limit in a task's plan that made a step fail, and that resuming keeps. Returns null if there is none.</summary>
+    public static string? ExplainStepLimit(TaskView task)
+    {
+        var plan = task.Failures.Count == 0 ? null : TaskState.ParsePlan(task.Request, task.Budget.Currency).Plan;
+        var (stepId, field) = task.Failures.Select(failure => (failure.StepId, Field: FindLimit(failure))).FirstOrDefault(step => step.Field is not null);
+        return field is null
+            ? null
+            : $"Step '{stepId}' failed because of a '{field}' in the plan, which resuming cannot change. Raise it in the plan, and start a new task.";
+
+        string? FindLimit(StepFailure failure)
+        {
+            var outer = plan is not null && plan.Positions.TryGetValue(failure.StepId.Split('.')[0], out var at) ? plan.Steps[at] : null;
+            bool Has(string code, string text) => ErrorText.HasCode(failure.Error, code) && failure.Error.Contains(text, StringComparison.Ordinal);
+
+            // The budget of a nested plan is its subtask's budget. If all of it was available, another attempt has no more.
+            var exceedsPlan = outer is { Kind: StepKind.Plan, Budget: { } budget } && Has(ErrorCodes.BudgetExceeded, $"only {budget} is available");
+            if (exceedsPlan || Has(ErrorCodes.BudgetExceeded, StepBudgetAdvice))
+            {
+                return "budget";
+            }
+
+            return Has(ErrorCodes.Timeout, StepTimeoutAdvice) ? "timeoutMs" : null;
+        }
+    }
 
     /// <summary>Returns the reason that the peer cannot continue a session's tasks by itself, or null.</summary>
     public static Refusal? ValidateSession(SessionView session) =>
@@ -66,10 +109,11 @@ public static class ResumeRules
     /// <summary>Returns the command that resumes one of many tasks at once. It reserves nothing, because the session may not hold all their budgets.</summary>
     /// <param name="earlier">The task.</param>
     /// <param name="budget">The budget of the remaining steps, or null for the unspent part of any budget of its own.</param>
-    public static TaskCommands.Run ResumeInBatch(TaskView earlier, Amount? budget = null)
+    /// <param name="timeoutMs">The timeout of the remaining steps in milliseconds, or null for the task's own.</param>
+    public static TaskCommands.Run ResumeInBatch(TaskView earlier, Amount? budget = null, int? timeoutMs = null)
     {
         var hasLimit = earlier.Request.HasOwnLimit || !earlier.Request.DrawsOnSession;
-        var request = earlier.Request with
+        var request = WithTimeout(earlier.Request, timeoutMs) with
         {
             Budget = budget ?? (hasLimit ? Subtract(earlier.Budget, earlier.Spent) : null),
             DrawsOnSession = true,
@@ -106,6 +150,10 @@ public static class ResumeRules
         };
         return CreateRun(last, request);
     }
+
+    /// <summary>Returns a request with a new deadline, or unchanged if the timeout is null.</summary>
+    public static TaskRequest WithTimeout(TaskRequest request, int? timeoutMs) =>
+        timeoutMs is { } timeout ? request with { Timeout = TimeSpan.FromMilliseconds(timeout), HasDeadline = true } : request;
 
     private static TaskCommands.Run CreateRun(TaskView earlier, TaskRequest request)
     {

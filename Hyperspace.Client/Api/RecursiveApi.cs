@@ -183,13 +183,15 @@ public sealed record RecursiveResume(
 /// <param name="Limit">The maximum number of tasks to return.</param>
 /// <param name="Status">Returns only tasks with this status. With "failed", each task has its error.</param>
 /// <param name="IncludeReplaced">Whether to also list the earlier attempts of resumed tasks.</param>
+/// <param name="WithErrors">Whether a list of failed tasks has their errors. Without them, a long list is much faster.</param>
 [Method("recursive.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveList(
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? Before = null,
     [Range(1, 1000)] int Limit = 100,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string? Status = null,
-    bool IncludeReplaced = false
+    bool IncludeReplaced = false,
+    bool WithErrors = true
 ) : IRequest<IReadOnlyList<ListedTask>>;
 
 /// <summary>Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task.</summary>
@@ -421,7 +423,14 @@ public sealed record TaskResult(
 /// <param name="SessionId">The ID of the session that pays for the task, if any.</param>
 /// <param name="ResumedBy">The ID of the task that resumes this task, if any.</param>
 /// <param name="Obstacle">The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can.</param>
-public sealed record Resumption(string? SessionId, string? ResumedBy, string? Obstacle);
+public sealed record Resumption(string? SessionId, string? ResumedBy, string? Obstacle)
+{
+    /// <summary>An explanation of a step's own budget or timeout that made the task fail, and that resuming keeps. Null if there is none.</summary>
+    public string? StepLimit { get; init; }
+
+    /// <summary>The task's timeout in milliseconds, which a resumed task has by default. Null if the task has no deadline.</summary>
+    public int? TimeoutMs { get; init; }
+}
 
 /// <summary>A summary of a task's steps. A nested plan that has started counts as its own steps.</summary>
 /// <param name="Total">The number of steps known so far.</param>

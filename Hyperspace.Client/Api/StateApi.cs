@@ -39,13 +39,15 @@ public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = 
 /// <param name="SessionId">The session ID.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 /// <param name="TaskText">Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task.</param>
+/// <param name="WithOutlay">Whether to return the session's outlay. The time that this takes grows with the number of open tasks.</param>
 [Method("state.get", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0, bool TaskText = true) : IRequest<Session>;
+public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0, bool TaskText = true, bool WithOutlay = false) : IRequest<Session>;
 
 /// <summary>Lists sessions, newest first.</summary>
 /// <param name="Limit">The maximum number of sessions to return.</param>
+/// <param name="Before">The pagination cursor: the ID of the last session on the previous page.</param>
 [Method("state.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadOnlyList<ListedSession>>;
+public sealed record StateList([Range(1, 100)] int Limit = 20, [MaxLength(128)] string? Before = null) : IRequest<IReadOnlyList<ListedSession>>;
 
 /// <summary>
 /// Ends a session, so that it accepts no new work. Its tasks and running calls continue and are paid, and the result counts them. To stop them, call
@@ -78,6 +80,7 @@ public sealed record StateCancel([MaxLength(128)] string SessionId, int From = 0
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 /// <param name="TaskBudget">The maximum cost of each task's remaining steps. Defaults to the unspent part of the task's own budget, if it has one.</param>
 /// <param name="StartedUntil">Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to repeat.</param>
+/// <param name="TaskTimeoutMs">The timeout for each task's remaining steps, in milliseconds. Defaults to the task's own timeout.</param>
 [Method("state.resume", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record StateResume(
     [MaxLength(128)] string SessionId,
@@ -85,7 +88,8 @@ public sealed record StateResume(
     bool Tasks = true,
     int From = 0,
     BudgetTerms? TaskBudget = null,
-    DateTimeOffset? StartedUntil = null
+    DateTimeOffset? StartedUntil = null,
+    [Range(1, 604_800_000)] int? TaskTimeoutMs = null
 ) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
@@ -123,7 +127,12 @@ public sealed record Session(
     int RunningTasks,
     int RunningCalls,
     SessionTasks Tasks
-);
+)
+{
+    /// <summary>The amount spent, plus the payments of open tasks and running calls, which the budget counts as reserved. Present with 'withOutlay'.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public decimal? Outlay { get; init; }
+}
 
 /// <summary>All tasks of a session, by status. Their subtasks do not count, and a resumed task replaces its earlier attempt.</summary>
 /// <param name="Total">The number of tasks.</param>
@@ -136,6 +145,7 @@ public sealed record Session(
 /// <param name="Cost">The cost of the tasks and attempts that have ended, less refunds, in the session's currency.</param>
 /// <param name="Failures">The failed tasks grouped by reason, largest group first.</param>
 /// <param name="WaitReason">The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn.</param>
+/// <param name="Denied">The number of failed tasks with a denied approval, which cannot be resumed.</param>
 public sealed record SessionTasks(
     int Total,
     int Waiting,
@@ -146,7 +156,8 @@ public sealed record SessionTasks(
     int Canceled,
     decimal Cost,
     IReadOnlyList<FailureReason> Failures,
-    string? WaitReason
+    string? WaitReason,
+    int Denied = 0
 );
 
 /// <summary>The tasks of a session that failed for one reason.</summary>

@@ -178,7 +178,7 @@ internal static class StepRetryPolicy
         new(
             ErrorCodes.Timeout,
             step.Step.Timeout is { } timeout
-                ? $"The worker {step.Worker} did not finish within {timeout.TotalMilliseconds:0} ms. To wait longer, increase the timeoutMs of the step."
+                ? $"The worker {step.Worker} did not finish within {timeout.TotalMilliseconds:0} ms. {ResumeRules.StepTimeoutAdvice}"
                 : $"The worker {step.Worker} reported nothing for {TaskLimits.StandstillTimeout.TotalMinutes:0} minutes. "
                     + "Have it report progress, or set the timeoutMs of the step or the task."
         );

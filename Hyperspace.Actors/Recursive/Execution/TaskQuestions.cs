@@ -73,7 +73,7 @@ internal static class TaskQuestions
             return TaskEndings.EndStep(state, step, new StepResult(StepOutcome.Done, step.Input, null, zero), isOverdue, now);
         }
 
-        var denial = new Refusal(ErrorCodes.OperationDenied, "The approval was denied. The decision is final, so the steps that depend on it were not run.");
+        var denial = new Refusal(ErrorCodes.OperationDenied, ResumeRules.DenialMessage);
         return TaskEndings.EndStep(state, step, new StepResult(StepOutcome.Denied, null, denial, zero), isOverdue, now);
     }
 

@@ -359,10 +359,14 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             return query.Step.Error ?? new Refusal(ErrorCodes.NotFound, $"No other worker was found for {Subject}.");
         }
 
-        var lowestPrice = allowed.Min(tool => tool.Definition.Price.MicroUnits) / (decimal)Amount.Scale;
-        return new Refusal(
-            ErrorCodes.BudgetExceeded,
-            $"The lowest price for {Subject} is {lowestPrice:0.######}, but only {query.MaxPrice} is available for the step."
-        );
+        var currency = query.MaxPrice.Currency;
+        var lowest = allowed.Select(tool => tool.Definition.Price).MinBy(price => (price.Currency != currency, price.MicroUnits));
+        var cause = lowest switch
+        {
+            _ when lowest.Currency != currency => $"the budget is in {currency}. Start a new task with a budget in {lowest.Currency}.",
+            _ when Step.Budget is { } own && own < lowest => $"the step's own budget is {own}. {ResumeRules.StepBudgetAdvice}",
+            _ => $"only {query.MaxPrice} is available for the step.",
+        };
+        return new Refusal(ErrorCodes.BudgetExceeded, $"The lowest price for {Subject} is {lowest}, but {cause}");
     }
 }

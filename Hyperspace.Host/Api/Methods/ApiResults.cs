@@ -93,7 +93,8 @@ internal static class ApiResults
             tasks.Canceled,
             tasks.Cost.ToDecimal(),
             MapAll(tasks.Failures, group => new Dto.FailureReason(group.Reason, group.Count) { Workers = group.Workers }),
-            tasks.WaitReason
+            tasks.WaitReason,
+            Actors.Recursive.ResumeRules.CountDenied(tasks)
         );
 
     public static Dto.Tool From(DiscoveredTool tool, IPeerDirectory directory) =>

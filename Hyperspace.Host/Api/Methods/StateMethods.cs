@@ -23,11 +23,8 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(request, ct))),
-            ApiMethod.Create(
-                async (Dto.StateGet request, CancellationToken ct) =>
-                    await ToApiAsync(await actors.GetStepsAsync(request.SessionId, request.From, ct), request.TaskText, ct)
-            ),
-            ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(request.Limit, ct)),
+            ApiMethod.Create((Dto.StateGet request, CancellationToken ct) => GetAsync(request, ct)),
+            ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(request.Limit, request.Before, ct)),
             ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(await EndAsync(request, ct), readsTasks: true, ct)),
             ApiMethod.Create(async (Dto.StateCancel request, CancellationToken ct) => await ToApiAsync(await CancelAsync(request, ct), readsTasks: true, ct)),
             ApiMethod.Create(async (Dto.StateResume request, CancellationToken ct) => await ToApiAsync(await ResumeAsync(request, ct), readsTasks: true, ct)),
@@ -44,6 +41,13 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
         return ApiResults.From(session);
     }
 
+    private async Task<Dto.Session> GetAsync(Dto.StateGet request, CancellationToken ct)
+    {
+        var get = new SessionCommands.Get(new SessionId(request.SessionId), request.From, WithTotals: request.WithOutlay);
+        var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, cancellationToken: ct);
+        return await ToApiAsync(session, request.TaskText, ct) with { Outlay = session.Outlay?.ToDecimal() };
+    }
+
     private Task<SessionView> BeginAsync(Dto.StateBegin request, CancellationToken ct)
     {
         var max = request.Budget.ToLimit(null);
@@ -56,11 +60,11 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct);
     }
 
-    private async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(int limit, CancellationToken ct)
+    private async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(int limit, string? before, CancellationToken ct)
     {
         // The journal does not index sessions by scope, so more are read if some may be left out.
         var isShared = directory.HasOtherScopes();
-        var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(limit, MaxScanned) : limit), ct);
+        var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(limit, MaxScanned) : limit, before), ct);
         var replies = await Task.WhenAll(
             ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id, From: -1), null, ct, ProjectScope.Unrestricted))
         );

@@ -182,7 +182,7 @@ internal sealed class TaskMethods(
         var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status) { OmitsReplaced = !request.IncludeReplaced };
         var listed = await actors.AskTasksAsync<TaskList>(list, cancellationToken: cancellationToken);
         var tasks = listed.Tasks.Select(t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt));
-        if (status != WorkStatus.Failed)
+        if (status != WorkStatus.Failed || !request.WithErrors)
         {
             return [.. tasks];
         }

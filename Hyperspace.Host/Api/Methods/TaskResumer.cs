@@ -40,10 +40,8 @@ internal sealed class TaskResumer(PeerActors actors)
 
         ThrowIfRefused(ResumeRules.Validate(last, session));
         var run = ResumeRules.Resume(last, session, budget);
-        var changed = run.Request with
+        var changed = ResumeRules.WithTimeout(run.Request, request.TimeoutMs) with
         {
-            Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : run.Request.Timeout,
-            HasDeadline = request.TimeoutMs is not null || run.Request.HasDeadline,
             HandlerSessionId = SessionId.FromNullable(request.HandlerSessionId),
 
             // A reservation could take the whole budget from the session's other tasks.
@@ -93,7 +91,7 @@ internal sealed class TaskResumer(PeerActors actors)
             var task = await TaskStepCounter.FindAsync(actors, listed.Id, stop);
             if (task is not null && IsCallers(task) && ResumeRules.Validate(task, session) is null)
             {
-                await StartAsync(ResumeRules.ResumeInBatch(task, taskBudget), stop);
+                await StartAsync(ResumeRules.ResumeInBatch(task, taskBudget, request.TaskTimeoutMs), stop);
             }
         }
     }
@@ -102,7 +100,11 @@ internal sealed class TaskResumer(PeerActors actors)
     public async Task<Dto.Resumption> DescribeAsync(TaskView task, CancellationToken cancellationToken)
     {
         var next = await FindNextAttemptAsync(task, cancellationToken);
-        return new(task.Request.SessionId?.Value, next?.Id.Value, ResumeRules.Validate(task, session: null)?.Message);
+        return new(task.Request.SessionId?.Value, next?.Id.Value, ResumeRules.Validate(task, session: null)?.Message)
+        {
+            StepLimit = ResumeRules.ExplainStepLimit(task),
+            TimeoutMs = task.Request.HasDeadline ? (int)task.Request.Timeout.TotalMilliseconds : null,
+        };
     }
 
     /// <summary>Returns a task with the current cost of its earlier attempts, which a refund or a late payment can have changed since it began.</summary>

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -236,6 +237,36 @@ public sealed class BatchResumptionTests : MarketTest
         await WaitForTasksAsync();
 
         await AssertAllCompletedAsync(rows: 2, 2 * Price);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Step_with_too_small_a_budget_of_its_own_is_named_as_the_limit(bool isNested)
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1);
+        var step = isNested ? new JsonObject { ["plan"] = JsonNode.Parse("""{"steps":[{"id":"b","taskType":"work"}]}""") } : new() { ["taskType"] = "work" };
+        (step["id"], step["budget"]) = ("a", Price / 2);
+        var plan = new JsonObject { ["steps"] = new JsonArray(step) }.Deserialize<TaskPlan>(Client.ApiJson.Options);
+        var failed = await Caller.CallAsync(new RecursiveRun("row", Plan: plan, Budget: 1m, Audience: "public"));
+
+        var resumption = (await Caller.CallAsync(new RecursiveGet(failed.TaskId, WithResumption: true))).Resumption!;
+
+        Assert.Contains("'budget' in the plan", resumption.StepLimit, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Sessions_are_listed_page_by_page()
+    {
+        await StartAsync(workers: 1);
+        List<string> ids = [];
+        for (var i = 0; i < 3; i++)
+        {
+            ids.Add((await Caller.CallAsync(new StateBegin(1))).Id);
+        }
+
+        Assert.Equal([ids[1], ids[0]], (await Caller.CallAsync(new StateList(2, Before: ids[2]))).Select(session => session.Id));
     }
 
     [Fact]

@@ -25,17 +25,24 @@ internal abstract class JournalReader(string events, string snapshots) : IDispos
         Query($"SELECT {Columns} FROM {events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ToRow, ordering, last, limit);
 
     /// <summary>Returns the persistence ids that start with one prefix and not with another, ordered by their first event, newest first.</summary>
+    /// <param name="prefix">The prefix of the ids.</param>
+    /// <param name="except">The prefix of the ids to leave out.</param>
+    /// <param name="limit">The maximum number of ids.</param>
+    /// <param name="before">Returns only ids that are older than this id. Nothing is older than an unknown id.</param>
     /// <remarks>The range and the unary plus make the query use the index of ids, instead of reading every event. One letter suits every collation.</remarks>
-    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, string except, int limit) =>
+    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, string except, int limit, string before = "") =>
         Query(
             $"SELECT persistence_id FROM {events} WHERE persistence_id > $1 AND persistence_id < $2 AND sequence_number = 1 "
-                + "AND substr(persistence_id, 1, length($3)) = $3 AND substr(persistence_id, 1, length($4)) <> $4 ORDER BY +ordering DESC LIMIT $5",
+                + "AND substr(persistence_id, 1, length($3)) = $3 AND substr(persistence_id, 1, length($4)) <> $4 "
+                + $"AND ($6 = '' OR +ordering < (SELECT ordering FROM {events} WHERE persistence_id = $6 AND sequence_number = 1)) "
+                + "ORDER BY +ordering DESC LIMIT $5",
             row => row.GetString(0),
             prefix[..1],
             $"{(char)(prefix[0] + 1)}",
             prefix,
             except,
-            limit
+            limit,
+            before
         );
 
     /// <summary>Returns the event at the given position, or null if there is none.</summary>

@@ -5,15 +5,13 @@ import { useQuery } from '../data'
 import { count, number } from '../format'
 import { peer } from '../peer'
 import { type Batch, type Job, isBatch, isOpen, isSubtask, nameOfBatch, needsAttention } from './batches'
+import { isRecent } from './jobs'
 import { describe } from './task/queries'
 
 const maxListed = 1000
 const maxRead = 20
 const maxItems = 4
-const maxAgeMs = 7 * 86_400_000
 const pollInterval = 3000
-
-const isRecent = (at: string): boolean => Date.now() - Date.parse(at) < maxAgeMs
 
 /** Returns the latest failed tasks outside any batch. A denied approval is left out, because it is a person's own decision. */
 function useFailedTasks(jobs: Job[]): TaskResult[] {
@@ -51,7 +49,8 @@ export function useWorkProblems(jobs: Job[]): VNode[] {
 }
 
 function FailedBatch({ of: batch }: { of: Batch }): VNode {
-  const { failed, total, waitReason, failures } = batch.tasks
+  const { total, waitReason, failures } = batch.tasks
+  const failed = batch.tasks.failed - batch.tasks.denied
   return (
     <li>
       <span class="status bad">batch</span>{' '}

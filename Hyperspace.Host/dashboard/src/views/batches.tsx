@@ -1,21 +1,17 @@
 import type { ListedSession, ListedTask, Session, SessionTasks, StepCounts } from '../../../../sdk/typescript/src/api'
-import { type Query, useQuery } from '../data'
 import { count, number } from '../format'
-import { peer } from '../peer'
 
-const maxOlderBatches = 10
 const idleAfterMs = 15 * 60_000
-const pollInterval = 3000
 
 /** A session with several tasks. The peer counts them, so its size does not affect the cost of showing it. */
-export type Batch = Omit<ListedSession, 'steps'> & { taskType: string | null }
+export type Batch = Omit<ListedSession, 'steps'> & { taskType: string | null; outlay?: number | null }
 
 /** A batch, or a task outside any batch. */
 export type Job = Batch | ListedTask
 
 export const isBatch = (job: Job): job is Batch => 'tasks' in job
 
-const countOpen = ({ waiting, running, asking }: SessionTasks): number => waiting + running + asking
+export const countOpen = ({ waiting, running, asking }: SessionTasks): number => waiting + running + asking
 
 export const isOpen = (job: Job): boolean => (isBatch(job) ? countOpen(job.tasks) > 0 : !job.endedAt)
 
@@ -34,12 +30,17 @@ export const belongsToWork = (sessionId: string): boolean => /^ses_(task|work)_/
 
 export const findLastUse = (session: Session): string => (session.trace.at(-1) ?? session).startedAt
 
-export const needsAttention = (tasks: SessionTasks): boolean => tasks.failed > 0 || tasks.waitReason !== null
+/** The cost of a batch's tasks, including the payments of the open ones. */
+export const costOfBatch = ({ tasks, budget, outlay }: Batch): number => tasks.cost + (outlay ?? budget.spent) - budget.spent
+
+/** A denied approval needs no attention, because it is a person's own decision. */
+export const needsAttention = (tasks: SessionTasks): boolean => tasks.failed > tasks.denied || tasks.waitReason !== null
 
 /** Returns the status of a batch in the terms of a task. */
 export function statusOfBatch(tasks: SessionTasks): string {
   if (needsAttention(tasks)) return 'needs attention'
   if (countOpen(tasks) > 0) return tasks.waiting + tasks.running > 0 ? 'working' : 'input-required'
+  if (tasks.denied > 0) return 'denied'
   return tasks.canceled > 0 ? 'canceled' : 'completed'
 }
 
@@ -48,31 +49,6 @@ export function statusOfSession({ id, status, budget, tasks }: Session | ListedS
   if (needsAttention(tasks) && !belongsToWork(id)) return 'needs attention'
   const isIdle = status === 'active' && budget.reserved + countOpen(tasks) === 0 && Date.now() - Date.parse(lastUsedAt) > idleAfterMs
   return isIdle ? 'idle' : status
-}
-
-/** The latest batches and single tasks, with the running ones first. */
-export function useJobs(): Query<Job[]> {
-  return useQuery(loadJobs, 0, pollInterval)
-}
-
-async function loadJobs(): Promise<Job[]> {
-  const [listed, newest] = await Promise.all([peer.recursive.list({ limit: 1000 }), peer.state.list({ limit: 100 })])
-  const tasks = listed.filter(task => !isSubtask(task))
-
-  // A long batch can be older than the newest sessions.
-  const payers = tasks.flatMap(task => task.sessionId ?? []).sort()
-  const repeated = new Set(payers.filter((id, index) => id === payers[index + 1] && !newest.some(session => session.id === id)))
-  const older = await Promise.allSettled([...repeated].slice(0, maxOlderBatches).map(sessionId => peer.state.get({ sessionId, from: -1, taskText: false })))
-
-  const sessions = [...newest, ...older.flatMap(result => (result.status === 'fulfilled' ? { ...result.value, lastUsedAt: findLastUse(result.value) } : []))]
-  const batches = sessions.filter(session => session.tasks.total > 1 && !belongsToWork(session.id)).map(session => ({ ...session, taskType: findTaskType(tasks, session.id) }))
-  const jobs: Job[] = [...batches, ...tasks.filter(task => !batches.some(batch => batch.id === task.sessionId))]
-  return jobs.sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)) || Date.parse(b.startedAt) - Date.parse(a.startedAt))
-}
-
-function findTaskType(tasks: ListedTask[], sessionId: string): string | null {
-  const [only, other] = new Set(tasks.filter(task => task.sessionId === sessionId).map(task => task.taskType))
-  return other === undefined ? (only ?? null) : null
 }
 
 /** A bar of completed, failed and running work, with the other counts as text. */
@@ -91,8 +67,8 @@ function ProgressBar({ noun, total, completed, others, title }: { noun: string; 
   )
 }
 
-export function BatchProgress({ of: { total, completed, running, waiting, asking, failed, canceled, waitReason } }: { of: SessionTasks }) {
-  return <ProgressBar noun="task" total={total} completed={completed} others={{ running, waiting, asking, failed, canceled }} title={waitReason} />
+export function BatchProgress({ of: { total, completed, running, waiting, asking, failed, denied, canceled, waitReason } }: { of: SessionTasks }) {
+  return <ProgressBar noun="task" total={total} completed={completed} others={{ running, waiting, asking, failed: failed - denied, denied, canceled }} title={waitReason} />
 }
 
 /** The steps of a task and its nested plans, by their status. */

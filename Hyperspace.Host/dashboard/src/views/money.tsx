@@ -118,20 +118,28 @@ function getNoun({ kind, account, amount, memo }: StatementLine): string {
     if (isGain) return 'sale'
     return memo.startsWith('lost:') ? 'lost payment' : 'refund'
   }
-  const nouns: Record<string, string> = { paid: isGain ? 'refund' : 'purchase', settled: 'settlement', funded: 'escrow transfer', charged: 'x402 transaction' }
+  const nouns: Record<string, string> = { paid: isGain ? 'refund' : 'payment', settled: 'settlement', funded: 'escrow transfer', charged: 'x402 transaction' }
   return nouns[kind] ?? 'transaction'
 }
+
+/** Returns the call that a line sold, if any. A metered stream has a line for each increment, and all have the call's ID as their memo. */
+const findSale = (line: StatementLine): string | undefined => (getNoun(line) === 'sale' && /^[\da-f]{32}$/.test(line.memo) ? line.memo : undefined)
 
 /** Sums the lines of each minute, because a job makes hundreds. Returns the newest first. */
 function summarize(lines: StatementLine[]) {
   const groups = new Map<string, { last: StatementLine; entries: Map<string, number>; total: number }>()
-  for (const line of [...lines].reverse()) {
+  const minutesOfSales = new Map<string, string>()
+  for (const line of lines) {
     const key = [line.time.slice(0, 16), line.currency].join()
-    const { last = line, entries = new Map<string, number>(), total = 0 } = groups.get(key) ?? {}
-    entries.set(getNoun(line), (entries.get(getNoun(line)) ?? 0) + 1)
-    groups.set(key, { last, entries, total: total + Number(line.amount) })
+    const { entries = new Map<string, number>(), total = 0 } = groups.get(key) ?? {}
+    const sale = findSale(line)
+    const earlier = sale && minutesOfSales.get(sale)
+    const noun = earlier ? 'continued sale' : getNoun(line)
+    if (earlier !== key) entries.set(noun, (entries.get(noun) ?? 0) + 1)
+    if (sale) minutesOfSales.set(sale, key)
+    groups.set(key, { last: line, entries, total: total + Number(line.amount) })
   }
-  return [...groups.values()]
+  return [...groups.values()].reverse()
 }
 
 function History({ accounts }: { accounts: string[] }) {

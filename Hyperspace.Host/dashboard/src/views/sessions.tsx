@@ -3,14 +3,26 @@ import { useQuery } from '../data'
 import { count, number } from '../format'
 import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
+import { useFilter } from '../route'
 import { statusOfSession } from './batches'
 import { SessionDetail } from './session/detail'
+
+const pageSize = 100
 
 /** A worker gets a session for every step that it serves, and rarely spends from it. */
 const isUnusedWork = ({ id, steps, budget }: ListedSession) => id.startsWith('ses_work_') && steps + budget.reserved === 0
 
+/** Returns a page of sessions. The payments of open tasks count as spent, as they do on a session's page. */
+async function loadPage(before: string): Promise<(ListedSession & { outlay: number })[]> {
+  const sessions = await peer.state.list({ limit: pageSize, before: before || null })
+  const readOutlay = async ({ id, budget }: ListedSession) => (budget.reserved > 0 ? (await peer.state.get({ sessionId: id, from: -1, taskText: false, withOutlay: true })).outlay : null)
+  return Promise.all(sessions.map(async session => ({ ...session, outlay: (await readOutlay(session)) ?? session.budget.spent })))
+}
+
 export function Sessions({ rest: [selected] }: { rest: string[] }) {
-  const query = useQuery(() => peer.state.list({ limit: 100 }), 0, 5000)
+  const [before, setBefore] = useFilter('before')
+  const query = useQuery(() => loadPage(before), before, 5000)
+  const last = query.data?.[pageSize - 1]
   const sessions = { ...query, data: query.data?.filter(session => !isUnusedWork(session)) }
   const hidden = query.data?.filter(isUnusedWork).length ?? 0
   return (
@@ -20,7 +32,7 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
         <QueryResult of={sessions}>
           {list =>
             list.length === 0 ? (
-              <Empty title="No recent sessions">When an agent starts a session with a budget, its calls and payments appear here.</Empty>
+              <Empty title={before ? 'No older sessions' : 'No recent sessions'}>When an agent starts a session with a budget, its calls and payments appear here.</Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Sessions">
                 <table class="sessions stack">
@@ -48,7 +60,7 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
                         </td>
                         <td class="number" data-name="Steps">{number(s.steps)}</td>
                         <td class="number spending" data-name="Spent" data-used={s.budget.spent + s.budget.reserved > 0}>
-                          <Money of={s.budget.spent} currency={s.budget.currency} />
+                          <Money of={s.outlay} currency={s.budget.currency} />
                         </td>
                         <td class="spending">
                           <Bar value={s.budget.spent + s.budget.reserved} max={s.budget.max} label={`${s.budget.spent} of ${s.budget.max} ${s.budget.currency}`} />
@@ -61,6 +73,10 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
             )
           }
         </QueryResult>
+        <div class="controls">
+          {before && <button onClick={() => setBefore('')}>Newest sessions</button>}
+          {last && <button onClick={() => setBefore(last.id)}>Older sessions</button>}
+        </div>
       </Card>
     </>
   )

@@ -4,7 +4,8 @@ import { amount, count } from '../format'
 import { QueryResult, Card, Empty, Status, When } from '../components'
 import { peer } from '../peer'
 import { useChoice, useCount } from '../route'
-import { type Batch, BatchProgress, type Job, Progress, isBatch, isSubtask, nameOfBatch, statusOfBatch, useJobs } from './batches'
+import { type Batch, BatchProgress, type Job, Progress, costOfBatch, isBatch, isSubtask, nameOfBatch, statusOfBatch } from './batches'
+import { useJobs } from './jobs'
 import { Task } from './task/detail'
 import { describe, lengthOf, spanOf, statusOfTask, useProgress, useTask } from './task/queries'
 import { Worker } from './task/steps'
@@ -107,7 +108,7 @@ function BatchRow({ of: batch }: { of: Batch }) {
         <When at={batch.startedAt} />
       </td>
       <td class="number" data-name="Duration">–</td>
-      <td class="number spending" data-name="Spent" data-used={batch.tasks.cost > 0}>{amount(batch.tasks.cost)}</td>
+      <td class="number spending" data-name="Spent" data-used={costOfBatch(batch) > 0}>{amount(costOfBatch(batch))}</td>
     </tr>
   )
 }

@@ -165,7 +165,7 @@ function Price({ tool, onClose, onDone }: ToolDialogProps) {
   return (
     <Dialog title={`Price of ${tool.name}`} onClose={onClose}>
       <Form action="Change price" submit={() => peer.tool.price({ name: tool.name, price })} onDone={onDone} onCancel={onClose}>
-        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="Enter 0 for a free tool. The price applies to all callers from their next call, and you can change it again. After a rise, a caller’s call fails unpaid until it approves the new price.">
+        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="Enter 0 for a free tool. The price applies to all callers from their next call, and you can change it again. After a rise, tasks pay the new price if their budgets cover it. A direct call fails unpaid if its caller has approved only a lower price.">
           {id => <input id={id} inputMode="decimal" required autofocus value={price} onInput={e => setPrice(e.currentTarget.value)} />}
         </Field>
       </Form>

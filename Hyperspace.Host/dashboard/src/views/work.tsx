@@ -3,7 +3,7 @@ import { Card, Empty, Money, QueryResult, Status } from '../components'
 import { type Query, useQuery } from '../data'
 import { count, number, toolName } from '../format'
 import { peer } from '../peer'
-import { type Batch, BatchProgress, type Job, Progress, isBatch, nameOfBatch, statusOfBatch } from './batches'
+import { type Batch, BatchProgress, type Job, Progress, costOfBatch, isBatch, nameOfBatch, statusOfBatch } from './batches'
 import { lengthOf, spanOf, statusOfTask, useProgress, useTitle } from './task/queries'
 
 const maxRows = 6
@@ -42,7 +42,7 @@ function BatchRow({ of: batch }: { of: Batch }) {
   return (
     <li>
       <a class="title" href={`#/sessions/${batch.id}`}>{nameOfBatch(batch)}</a>
-      <small class="muted">{batch.tasks.cost > 0 && <Money of={batch.tasks.cost} currency={batch.budget.currency} />}</small>
+      <small class="muted">{costOfBatch(batch) > 0 && <Money of={costOfBatch(batch)} currency={batch.budget.currency} />}</small>
       <Status of={statusOfBatch(batch.tasks)} />
       <BatchProgress of={batch.tasks} />
     </li>

@@ -5,12 +5,14 @@ import { Confirm, Dialog, type DialogProps, Form } from '../../components'
 import { amount, count } from '../../format'
 import { peer } from '../../peer'
 import { Failures, belongsToWork, findOwnerTask } from '../batches'
-import { AmountField, DailyLimit, parseAmount, toTyped } from '../budget'
+import { AmountField, DailyLimit, TimeoutField, parseAmount, toTimeoutMs, toTyped, useBudgetCheck } from '../budget'
 import { TableCommand, isTable } from './table'
 
 type Props = DialogProps & { session: Session }
 
 const nounOf = (session: Session): string => (session.tasks.total > 1 ? 'batch' : 'session')
+
+const countResumable = ({ tasks }: Session): number => tasks.failed - tasks.denied + tasks.canceled
 
 const describeRunning = ({ runningTasks, runningCalls }: Session): string =>
   [runningTasks > 0 && count(runningTasks, 'task'), runningCalls > 0 && count(runningCalls, 'call')].filter(Boolean).join(' and ')
@@ -25,7 +27,7 @@ export function SessionActions({ session, onChanged }: { session: Session; onCha
   }
   const owner = findOwnerTask(session.id)
   const running = owner ? '' : describeRunning(session)
-  const isResumable = session.tasks.failed + session.tasks.canceled > 0 && !belongsToWork(session.id)
+  const isResumable = countResumable(session) > 0 && !belongsToWork(session.id)
   return (
     <div class="controls">
       {isResumable && isTable(session) && <TableCommand session={session} />}
@@ -34,6 +36,7 @@ export function SessionActions({ session, onChanged }: { session: Session; onCha
           Resume {nounOf(session)}
         </button>
       )}
+      {session.tasks.denied > 0 && <p>{count(session.tasks.denied, 'task')} with a denied approval cannot be resumed. Start new tasks instead.</p>}
       {running && <button onClick={() => setAction('cancel')}>Cancel {nounOf(session)}</button>}
       {running && <span>Unfinished: {running}</span>}
       {owner && <a href={`#/tasks/${owner}`}>Show the task</a>}
@@ -52,20 +55,23 @@ function ResumeDialog({ session, onClose, onDone }: Props): VNode {
   const { tasks, budget } = session
   const [total, setTotal] = useState(toTyped(budget.max))
   const [each, setEach] = useState('')
+  const [seconds, setSeconds] = useState('')
+  const checkBudget = useBudgetCheck(session)
   const max = parseAmount(total)
   const cost = Math.max(0, (max ?? 0) - budget.spent)
   const startedUntil = useRef<string | null>(null)
   async function resume(): Promise<void> {
+    await checkBudget(max!)
     // The time is read once, so that a retry after a lost reply does not resume the attempts that the first request started.
     startedUntil.current ??= await findLatestStart(session.id)
-    await peer.state.resume({ sessionId: session.id, budget: total.trim(), taskBudget: each.trim() || null, startedUntil: startedUntil.current, from: -1 })
+    await peer.state.resume({ sessionId: session.id, budget: total.trim(), taskBudget: each.trim() || null, taskTimeoutMs: toTimeoutMs(seconds), startedUntil: startedUntil.current, from: -1 })
   }
   return (
     <Dialog title={`Resume this ${nounOf(session)}?`} onClose={onClose}>
       <Form action="Resume" submit={resume} onDone={onDone} onCancel={onClose}>
         <Failures of={{ ...tasks, failures: tasks.failures.slice(0, 1) }} />
         <p>
-          Workers receive {count(tasks.failed + tasks.canceled, 'failed or canceled task')} again, except any with a denied approval. Completed work is not run
+          Workers receive {count(countResumable(session), 'failed or canceled task')} again. Completed work is not run
           or paid again. You can cancel the {nounOf(session)}, but a worker that has started keeps its price.
         </p>
         <AmountField
@@ -79,16 +85,26 @@ function ResumeDialog({ session, onClose, onDone }: Props): VNode {
             <b>
               This may cost up to {amount(cost)} {budget.currency} more.
             </b>
+            {max < budget.max && ` It lowers the budget from ${amount(budget.max)} ${budget.currency}.`}
           </p>
         )}
         <DailyLimit cost={cost} />
         <AmountField
-          label="Budget for each task (optional)"
-          hint="Replaces the tasks’ own budgets, if those were too small."
+          label="Budget for each task’s remaining steps (optional)"
+          hint="Each task may spend this much more, on top of its cost so far. A step’s own budget in a plan does not change."
           isOptional
           value={each}
           onChange={setEach}
         />
+        {tasks.failures.some(failure => failure.reason.startsWith('TIMEOUT')) && (
+          <TimeoutField
+            label="Time limit for each task, in seconds (optional)"
+            hint="Some tasks timed out. Without a new limit, they have the same one again. A step’s own limit in a plan does not change."
+            isOptional
+            value={seconds}
+            onChange={setSeconds}
+          />
+        )}
       </Form>
     </Dialog>
   )

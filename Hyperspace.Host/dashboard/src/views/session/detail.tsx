@@ -6,6 +6,7 @@ import { count, duration, pretty, time, toolName } from '../../format'
 import { getMember } from '../../json'
 import { peer } from '../../peer'
 import { BatchProgress, Failures, findLastUse, statusOfSession } from '../batches'
+import { toTyped } from '../budget'
 import { TaskList } from '../tasks'
 import { SessionActions } from './actions'
 
@@ -14,7 +15,7 @@ const pollInterval = 3000
 
 /** A session's budget, tasks and calls. An ended session is polled too, because a command can resume it. */
 export function SessionDetail({ id }: { id: string }): VNode {
-  const session = useQuery(() => peer.state.get({ sessionId: id, from: -shownSteps, taskText: false }), id, pollInterval)
+  const session = useQuery(() => peer.state.get({ sessionId: id, from: -shownSteps, taskText: false, withOutlay: true }), id, pollInterval)
   return (
     <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={statusOfSession(session.data, findLastUse(session.data))} />}>
       <QueryResult of={session}>
@@ -31,8 +32,9 @@ export function SessionDetail({ id }: { id: string }): VNode {
   )
 }
 
-function Budget({ session: { budget } }: { session: Session }): VNode {
-  const figures = { Budget: budget.max, Spent: budget.spent, Reserved: budget.reserved, Remaining: budget.remaining }
+function Budget({ session: { budget, outlay } }: { session: Session }): VNode {
+  const spent = outlay ?? budget.spent
+  const figures = { Budget: budget.max, Spent: spent, Reserved: toTyped(budget.spent + budget.reserved - spent), Remaining: budget.remaining }
   return (
     <dl class="figures spending" data-used={budget.spent + budget.reserved > 0}>
       {Object.entries(figures).map(([title, value]) => (

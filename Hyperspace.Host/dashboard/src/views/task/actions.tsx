@@ -6,12 +6,14 @@ import { useQuery } from '../../data'
 import { amount } from '../../format'
 import { peer } from '../../peer'
 import { belongsToWork, findOwnerTask } from '../batches'
-import { AmountField, DailyLimit, parseAmount, toTyped } from '../budget'
+import { AmountField, DailyLimit, TimeoutField, msPerSecond, parseAmount, toTimeoutMs, toTyped, useBudgetCheck } from '../budget'
 import { TableCommand, isTable } from '../session/table'
 
 const pollInterval = 3000
 
-async function loadResumption(taskId: string): Promise<Resumption & { session: Session | undefined }> {
+type Facts = Resumption & { session: Session | undefined }
+
+async function loadResumption(taskId: string): Promise<Facts> {
   const resumption = (await peer.recursive.get({ taskId, progressOnly: true, withResumption: true })).resumption!
   const { sessionId } = resumption
   const session = sessionId && !belongsToWork(sessionId) ? await peer.state.get({ sessionId, from: -1, taskText: false }) : undefined
@@ -25,12 +27,13 @@ export function TaskActions({ task, onChanged }: { task: TaskResult; onChanged: 
     <div class="controls">
       {!task.endedAt && <Cancel taskId={task.taskId} onDone={onChanged} />}
       <QueryResult of={query}>
-        {({ sessionId, session, resumedBy, obstacle }) => {
+        {facts => {
+          const { sessionId, session, resumedBy } = facts
           const parent = findOwnerTask(sessionId)
           const isUnfinished = (task.status === 'failed' || task.status === 'canceled') && !resumedBy
           return (
             <>
-              {isUnfinished && <NextStep task={task} sessionId={sessionId} session={session} obstacle={obstacle} />}
+              {isUnfinished && <NextStep task={task} facts={facts} />}
               {resumedBy && <a href={`#/tasks/${resumedBy}`}>Later attempt</a>}
               {task.resumedFrom && <a href={`#/tasks/${task.resumedFrom}`}>Earlier attempt</a>}
               {session && <a href={`#/sessions/${session.id}`}>Show the {session.tasks.total > 1 ? 'batch' : 'session'}</a>}
@@ -43,31 +46,36 @@ export function TaskActions({ task, onChanged }: { task: TaskResult; onChanged: 
   )
 }
 
-function NextStep({ task, sessionId, session, obstacle }: { task: TaskResult; session: Session | undefined } & Omit<Resumption, 'resumedBy'>): VNode {
+function NextStep({ task, facts }: { task: TaskResult; facts: Facts }): VNode {
+  const { sessionId, session, obstacle, stepLimit } = facts
   const [isOpen, setOpen] = useState(false)
   if (obstacle) return <p>{obstacle}</p>
   if (sessionId && belongsToWork(sessionId)) return <p>This is a subtask. It runs again when the caller of its parent task resumes that task.</p>
   if (session && isTable(session)) return <TableCommand session={session} />
   return (
     <>
-      <button class="primary" onClick={() => setOpen(true)}>
-        Resume
+      {stepLimit && <p>{stepLimit} Another try helps only with a cheaper or faster worker.</p>}
+      <button class={stepLimit ? '' : 'primary'} onClick={() => setOpen(true)}>
+        {stepLimit ? 'Try with the same limit' : 'Resume'}
       </button>
-      {isOpen && <ResumeDialog task={task} session={session} onClose={() => setOpen(false)} />}
+      {isOpen && <ResumeDialog task={task} facts={facts} onClose={() => setOpen(false)} />}
     </>
   )
 }
 
-function ResumeDialog({ task, session, onClose }: { task: TaskResult; session: Session | undefined; onClose: () => void }): VNode {
-  // A budget that has proved too small is no useful default.
+function ResumeDialog({ task, facts: { session, timeoutMs }, onClose }: { task: TaskResult; facts: Facts; onClose: () => void }): VNode {
+  // A limit that has proved too small is no useful default.
   const [budget, setBudget] = useState(
     task.error?.includes('BUDGET_EXCEEDED') ? '' : toTyped(Math.min(task.budget - task.spent, session?.budget.remaining ?? Infinity)),
   )
+  const [seconds, setSeconds] = useState(timeoutMs && !task.error?.startsWith('TIMEOUT') ? String(timeoutMs / msPerSecond) : '')
+  const checkBudget = useBudgetCheck(session)
   const cost = parseAmount(budget)
   const currency = session?.budget.currency ?? 'USDC'
   const total = session && toTyped(Math.max(session.budget.max, session.budget.spent + session.budget.reserved + (cost ?? 0)))
   async function resume(): Promise<void> {
-    const next = await peer.recursive.resume({ taskId: task.taskId, budget: toTyped(cost!), sessionBudget: total, once: true, wait: false })
+    await checkBudget(Number(total))
+    const next = await peer.recursive.resume({ taskId: task.taskId, budget: toTyped(cost!), timeoutMs: toTimeoutMs(seconds), sessionBudget: total, once: true, wait: false })
     location.hash = `#/tasks/${next.taskId}`
   }
   return (
@@ -96,6 +104,14 @@ function ResumeDialog({ task, session, onClose }: { task: TaskResult; session: S
             {Number(total) > session.budget.max && ` The session’s budget rises from ${amount(session.budget.max)} to ${amount(total)} ${currency}.`}
             {session.tasks.total > 1 && ' No other task is resumed.'}
           </p>
+        )}
+        {timeoutMs && (
+          <TimeoutField
+            label="Time limit for the remaining steps, in seconds"
+            hint={`The last attempt had ${timeoutMs / msPerSecond} s.`}
+            value={seconds}
+            onChange={setSeconds}
+          />
         )}
         <DailyLimit cost={cost ?? 0} />
       </Form>

@@ -58,7 +58,7 @@ export function Question({ taskId, question, onDone }: { taskId: string; questio
         >
           {action === 'Approve'
             ? 'The steps that wait for this approval go to their workers, and are paid within the task’s budget. An approval cannot be taken back.'
-            : 'The steps that wait for this approval never run. Other steps finish and are paid. The task then fails, and cannot be resumed.'}
+            : 'The whole task fails at once, and cannot be resumed. Its running steps are canceled, also on the workers’ peers, and no other step starts. Completed steps stay paid. To keep a running step’s result, wait for it first.'}
         </Confirm>
       )}
     </div>

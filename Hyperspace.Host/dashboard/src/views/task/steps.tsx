@@ -6,11 +6,14 @@ import { useQuery } from '../../data'
 import { amount, count, number, toolName } from '../../format'
 import { peer } from '../../peer'
 import { sessionOf } from '../batches'
+import { toTyped } from '../budget'
 import { type Span, lengthOf, spanOf, useTask } from './queries'
 
 const pageSize = 20
 const firstSteps = 8
 const urgency = ['failed', 'input-required', 'working', 'completed', 'waiting', 'canceled']
+
+const statusOfStep = (task: TaskResult, step: TaskStepResult): string => (task.endedAt && step.status === 'waiting' ? 'not run' : step.status)
 
 export const Worker = ({ id }: { id: string }): VNode => (
   <>
@@ -28,12 +31,13 @@ export function Steps({ task, timeline }: { task: TaskResult; timeline: Span }):
   const hidden = steps.slice(shown).length + subtasks.slice(shown).length
   return (
     <ol class="tree">
-      {isLarge && <StepMap steps={task.steps} />}
+      {isLarge && <StepMap task={task} />}
       {steps.slice(0, shown).map(step => (
         <li key={step.id}>
           <div>
-            <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{toolName(step.work)}</span>
+            <Status of={statusOfStep(task, step)} /> <b>{step.id}</b> <span class="muted">{toolName(step.work)}</span>
           </div>
+          {task.resumedFrom && <EarlierAttempts step={step} />}
           {step.history.map((attempt, index) => (
             <Attempt key={index} attempt={attempt} step={step} timeline={timeline} />
           ))}
@@ -60,14 +64,15 @@ export function Steps({ task, timeline }: { task: TaskResult; timeline: Span }):
 }
 
 /** A large plan at a glance: one cell for each step, and each worker's share. */
-function StepMap({ steps }: { steps: TaskStepResult[] }): VNode {
+function StepMap({ task }: { task: TaskResult }): VNode {
+  const { steps } = task
   const completed = steps.filter(step => step.status === 'completed')
   const workers = [...new Set(completed.flatMap(step => step.worker ?? []))].toSorted()
   return (
     <li>
       <span class="cells" aria-hidden="true">
         {steps.map(step => (
-          <i key={step.id} data-status={step.status} title={`${step.id}: ${step.status}`} />
+          <i key={step.id} data-status={step.status} title={`${step.id}: ${statusOfStep(task, step)}`} />
         ))}
       </span>
       {workers.map(worker => {
@@ -84,6 +89,23 @@ function StepMap({ steps }: { steps: TaskStepResult[] }): VNode {
         )
       })}
     </li>
+  )
+}
+
+/** The worker and the cost that a resumed task's step took over. They are not in its history. */
+function EarlierAttempts({ step }: { step: TaskStepResult }): VNode | null {
+  const cost = Number(toTyped(step.history.reduce((rest, attempt) => rest - attempt.cost, step.cost)))
+  const worker = step.history.length === 0 && step.status === 'completed' ? step.worker : null
+  if (!worker && cost === 0) return null
+  return (
+    <section class="attempt">
+      <span>
+        {worker && <Worker id={worker} />} <span class="muted">in an earlier attempt</span>
+      </span>
+      <span class="track" aria-hidden="true" />
+      <span />
+      <span class="number">{cost > 0 && amount(cost)}</span>
+    </section>
   )
 }
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { after, test } from 'node:test'
 import { launch } from './browser.mjs'
 import { checkLayout, openDashboard } from './pages.mjs'
-import { Peer, startTeam } from './peers.mjs'
+import { Peer, startTeam, until } from './peers.mjs'
 import { runBatch, serve, untilCompleted, untilEarned } from './workers.mjs'
 
 const [browser, team] = await Promise.all([launch(), startTeam('ada-from-the-accounting-departmt', 'bob-from-the-engineering-departm')])
@@ -48,7 +50,7 @@ test('four sales and a refund have the same figures at the seller and the buyer'
   await checkLayout(seller, 'overview-seller')
 
   const buyer = await openDashboard(t, browser, ada, 'wallet')
-  assert.deepEqual(await countEntries(buyer), { purchase: 4, refund: 1 })
+  assert.deepEqual(await countEntries(buyer), { payment: 4, refund: 1 })
   await buyer.locator('.stats > div', { hasText: /You owe\s*0\.03/ }).waitFor()
   await buyer
     .getByRole('region', { name: 'Spending', exact: true })
@@ -65,6 +67,21 @@ test('four sales and a refund have the same figures at the seller and the buyer'
     await buyer.getByRole('link', { name: 'Wallet' }).click()
     await buyer.getByRole('columnheader', { name: 'Tool' }).waitFor()
   })
+})
+
+test('metered stream is one sale', async t => {
+  const server = createServer((_, response) => response.writeHead(200, { 'content-type': 'text/event-stream' }).end('data: word\n\n'.repeat(40)))
+  t.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const provider = { type: 'http', url: `http://127.0.0.1:${server.address().port}/` }
+  await ada.call('tool.register', { name: 'tell', description: 'Tells', inputSchema: {}, provider, price: 0.001, perTokens: 10, audience: 'team' })
+  const tool = await until('the tool', async () => (await bob.call('tool.list', { includeCircles: true })).find(({ name }) => name === 'tell'))
+  const { id: sessionId } = await bob.call('state.begin', { budget: 1 })
+
+  await bob.call('tool.stream', { toolId: tool.id, sessionId, maxCost: 0.5, maxPrice: 0.001, perTokens: 10, tokensAhead: 10 })
+
+  await until('several increments', async () => (await ada.call('ledger.statement', { account: 'income' })).lines.length > 1)
+  assert.equal((await countEntries(await openDashboard(t, browser, ada, 'wallet?account=income'))).sale, 1)
 })
 
 test('budget from the dashboard does not lift the daily limit', async t => {
