@@ -423,14 +423,9 @@ public sealed record TaskResult(
 /// <param name="SessionId">The ID of the session that pays for the task, if any.</param>
 /// <param name="ResumedBy">The ID of the task that resumes this task, if any.</param>
 /// <param name="Obstacle">The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can.</param>
-public sealed record Resumption(string? SessionId, string? ResumedBy, string? Obstacle)
-{
-    /// <summary>An explanation of a step's own budget or timeout that made the task fail, and that resuming keeps. Null if there is none.</summary>
-    public string? StepLimit { get; init; }
-
-    /// <summary>The task's timeout in milliseconds, which a resumed task has by default. Null if the task has no deadline.</summary>
-    public int? TimeoutMs { get; init; }
-}
+/// <param name="StepLimit">An explanation of a step's own budget or timeout that made the task fail, and that resuming keeps. Null if there is none.</param>
+/// <param name="TimeoutMs">The task's timeout in milliseconds, which a resumed task has by default. Null if the task has no deadline.</param>
+public sealed record Resumption(string? SessionId, string? ResumedBy, string? Obstacle, string? StepLimit = null, int? TimeoutMs = null);
 
 /// <summary>A summary of a task's steps. A nested plan that has started counts as its own steps.</summary>
 /// <param name="Total">The number of steps known so far.</param>

@@ -113,6 +113,7 @@ public sealed record GuardCheck([MaxLength(128)] string SessionId, [MaxLength(25
 /// <param name="RunningTasks">The number of tasks that have not ended, including those that wait for a worker or an answer.</param>
 /// <param name="RunningCalls">The number of tool calls and model requests that are running.</param>
 /// <param name="Tasks">The session's tasks by status, with their cost and their failures.</param>
+/// <param name="Outlay">The amount spent, plus the payments of open tasks and running calls, which are still reserved. Present with 'withOutlay'.</param>
 public sealed record Session(
     string Id,
     string? AgentId,
@@ -126,13 +127,9 @@ public sealed record Session(
     int Steps,
     int RunningTasks,
     int RunningCalls,
-    SessionTasks Tasks
-)
-{
-    /// <summary>The amount spent, plus the payments of open tasks and running calls, which the budget counts as reserved. Present with 'withOutlay'.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public decimal? Outlay { get; init; }
-}
+    SessionTasks Tasks,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] decimal? Outlay = null
+);
 
 /// <summary>All tasks of a session, by status. Their subtasks do not count, and a resumed task replaces its earlier attempt.</summary>
 /// <param name="Total">The number of tasks.</param>
@@ -157,7 +154,7 @@ public sealed record SessionTasks(
     decimal Cost,
     IReadOnlyList<FailureReason> Failures,
     string? WaitReason,
-    int Denied = 0
+    int Denied
 );
 
 /// <summary>The tasks of a session that failed for one reason.</summary>

@@ -100,11 +100,9 @@ internal sealed class TaskResumer(PeerActors actors)
     public async Task<Dto.Resumption> DescribeAsync(TaskView task, CancellationToken cancellationToken)
     {
         var next = await FindNextAttemptAsync(task, cancellationToken);
-        return new(task.Request.SessionId?.Value, next?.Id.Value, ResumeRules.Validate(task, session: null)?.Message)
-        {
-            StepLimit = ResumeRules.ExplainStepLimit(task),
-            TimeoutMs = task.Request.HasDeadline ? (int)task.Request.Timeout.TotalMilliseconds : null,
-        };
+        var obstacle = ResumeRules.Validate(task, session: null)?.Message;
+        int? timeoutMs = task.Request.HasDeadline ? (int)task.Request.Timeout.TotalMilliseconds : null;
+        return new(task.Request.SessionId?.Value, next?.Id.Value, obstacle, ResumeRules.ExplainStepLimit(task), timeoutMs);
     }
 
     /// <summary>Returns a task with the current cost of its earlier attempts, which a refund or a late payment can have changed since it began.</summary>
