@@ -54,7 +54,16 @@ export function TimeoutField({ label, hint, value, isOptional = false, onChange 
   return (
     <Field label={label} hint={hint}>
       {id => (
-        <input id={id} type="number" min={0.001} max={maxTimeoutSeconds} step="any" required={!isOptional} value={value} onInput={e => onChange(e.currentTarget.value)} />
+        <input
+          id={id}
+          type="number"
+          min={0.001}
+          max={maxTimeoutSeconds}
+          step="any"
+          required={!isOptional}
+          value={value}
+          onInput={e => onChange(e.currentTarget.value)}
+        />
       )}
     </Field>
   )

@@ -64,15 +64,22 @@ function ResumeDialog({ session, onClose, onDone }: Props): VNode {
     await checkBudget(max!)
     // The time is read once, so that a retry after a lost reply does not resume the attempts that the first request started.
     startedUntil.current ??= await findLatestStart(session.id)
-    await peer.state.resume({ sessionId: session.id, budget: total.trim(), taskBudget: each.trim() || null, taskTimeoutMs: toTimeoutMs(seconds), startedUntil: startedUntil.current, from: -1 })
+    await peer.state.resume({
+      sessionId: session.id,
+      budget: total.trim(),
+      taskBudget: each.trim() || null,
+      taskTimeoutMs: toTimeoutMs(seconds),
+      startedUntil: startedUntil.current,
+      from: -1,
+    })
   }
   return (
     <Dialog title={`Resume this ${nounOf(session)}?`} onClose={onClose}>
       <Form action="Resume" submit={resume} onDone={onDone} onCancel={onClose}>
         <Failures of={{ ...tasks, failures: tasks.failures.slice(0, 1) }} />
         <p>
-          Workers receive {count(countResumable(session), 'failed or canceled task')} again. Completed work is not run
-          or paid again. You can cancel the {nounOf(session)}, but a worker that has started keeps its price.
+          Workers receive {count(countResumable(session), 'failed or canceled task')} again. Completed work is not run or paid again. You can cancel the{' '}
+          {nounOf(session)}, but a worker that has started keeps its price.
         </p>
         <AmountField
           label={`New total budget, in ${budget.currency}`}

@@ -75,7 +75,14 @@ function ResumeDialog({ task, facts: { session, timeoutMs }, onClose }: { task: 
   const total = session && toTyped(Math.max(session.budget.max, session.budget.spent + session.budget.reserved + (cost ?? 0)))
   async function resume(): Promise<void> {
     await checkBudget(Number(total))
-    const next = await peer.recursive.resume({ taskId: task.taskId, budget: toTyped(cost!), timeoutMs: toTimeoutMs(seconds), sessionBudget: total, once: true, wait: false })
+    const next = await peer.recursive.resume({
+      taskId: task.taskId,
+      budget: toTyped(cost!),
+      timeoutMs: toTimeoutMs(seconds),
+      sessionBudget: total,
+      once: true,
+      wait: false,
+    })
     location.hash = `#/tasks/${next.taskId}`
   }
   return (

@@ -128,7 +128,10 @@ test('payments of asking tasks count as spent in their batch', async t => {
   await untilFigure(page, 'Spent', '0.02')
   for (const view of ['Sessions', 'Tasks']) {
     await page.getByRole('link', { name: view, exact: true }).click()
-    await page.getByRole('region', { name: view, exact: true }).getByRole('row', { name: /^questions .* 0\.02/ }).waitFor()
+    await page
+      .getByRole('region', { name: view, exact: true })
+      .getByRole('row', { name: /^questions .* 0\.02/ })
+      .waitFor()
   }
   await ada.call('state.cancel', { sessionId })
 })
