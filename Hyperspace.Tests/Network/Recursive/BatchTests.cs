@@ -26,7 +26,7 @@ public sealed class BatchTests : MarketTest
         await Network.PassAsync(5 * Second);
 
         var counts = await CountAsync();
-        Assert.Equal(new(361, Waiting: 12, Running: 8, Asking: 2, 300, 38, Canceled: 1, counts.Cost, counts.Failures, WaitReason: null), counts);
+        Assert.Equal(new(361, Waiting: 12, Running: 8, Asking: 2, 300, 38, Canceled: 1, counts.Cost, counts.Failures, WaitReason: null, Denied: 0), counts);
         Assert.Equal([30, 7, 1], counts.Failures.Select(failure => failure.Count));
         Assert.Contains("Unknown SKU … in row ….", counts.Failures[0].Reason, StringComparison.Ordinal);
         Assert.StartsWith(ErrorCodes.BudgetExceeded, counts.Failures[2].Reason, StringComparison.Ordinal);
