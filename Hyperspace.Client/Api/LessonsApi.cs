@@ -132,7 +132,8 @@ public sealed record LessonsPoll(
 /// <param name="TaskType">The task type. The default is "general". A correction always has the task type of the replaced lesson.</param>
 /// <param name="Replaces">
 /// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and audience, and a generated lesson's counts.
-/// A person's correction approves a held lesson. A correction of a public lesson is published only if the audience parameter is "public".
+/// A person's correction approves a held lesson. A correction of a public lesson needs the audience parameter: "public" publishes it. A lesson that was
+/// replaced or taken down cannot be corrected.
 /// </param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>

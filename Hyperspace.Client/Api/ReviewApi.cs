@@ -35,7 +35,7 @@ public sealed record LessonsReview(
 /// <summary>The result of a review.</summary>
 /// <param name="Circles">The names of the circles to which the decision applies.</param>
 /// <param name="Waiting">Whether no other member has received the decision yet. Members receive it when they connect.</param>
-/// <param name="Warnings">The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive.</param>
+/// <param name="Warnings">The copies of a taken-down lesson in other task types, and the approved or restored lessons that agents do not receive yet.</param>
 public sealed record ReviewResult(IReadOnlyList<string> Circles, bool Waiting, IReadOnlyList<string>? Warnings = null);
 
 /// <summary>A page of the records that await review.</summary>

@@ -35,7 +35,7 @@ public static class LessonCommands
 
         /// <summary>
         /// The requested audience. If null, a new lesson uses the audience of its run if that is private or a circle, and otherwise the default audience. A
-        /// correction uses the audience of the lesson that it replaces, but is public only if the default audience is also public.
+        /// correction uses the audience of the lesson that it replaces. For a public lesson, it is refused unless the default audience is public.
         /// </summary>
         public Audience? Audience { get; init; }
 

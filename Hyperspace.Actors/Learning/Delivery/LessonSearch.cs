@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Delivery;
@@ -24,10 +25,11 @@ public sealed class LessonSearch(RecallSearch search)
         var ranks = hits.Index().ToDictionary(hit => hit.Item.Id, hit => hit.Index);
 
         // The index has only the lessons that agents can receive.
-        var words = query.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries).Select(TrimPunctuation).ToList();
+        var words = Fold(query).Split(default(char[]), StringSplitOptions.RemoveEmptyEntries).Select(TrimPunctuation).ToList();
         var matches =
             from entry in lessons
-            let hasAllWords = words.TrueForAll(word => Contains(entry, word))
+            let text = Fold(string.Join('\n', entry.Lesson.AppliesWhen.Prepend(entry.Text)))
+            let hasAllWords = words.TrueForAll(word => text.Contains(word, StringComparison.OrdinalIgnoreCase))
             where hasAllWords || ranks.ContainsKey(entry.Id)
             orderby hasAllWords descending, entry.Lesson.Stage.Kind, ranks.GetValueOrDefault(entry.Id, int.MaxValue), entry.CreatedAt descending
             select entry;
@@ -36,6 +38,15 @@ public sealed class LessonSearch(RecallSearch search)
 
     private static string TrimPunctuation(string word) => word.Trim('"', '\'', '`', '(', ')', ',', '.', ':', ';', '?', '!') is [_, ..] trimmed ? trimmed : word;
 
-    private static bool Contains(LessonEntry entry, string word) =>
-        entry.Lesson.AppliesWhen.Prepend(entry.Text).Any(text => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+    // Keyboards substitute typographic quotes, and the capital form of ß is SS.
+    private static string Fold(string text) =>
+        UnicodeFolding
+            .Fold(text)
+            .Replace('’', '\'')
+            .Replace('‘', '\'')
+            .Replace('“', '"')
+            .Replace('”', '"')
+            .Replace('„', '"')
+            .Replace('ẞ', 'ß')
+            .Replace("ß", "ss", StringComparison.Ordinal);
 }

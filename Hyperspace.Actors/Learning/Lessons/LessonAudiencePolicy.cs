@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -13,7 +14,25 @@ internal sealed class LessonAudiencePolicy(LessonState state, LearningAccess acc
     public List<Audience> GetAudiences(LessonInfo lesson) =>
         lesson.GetAudiences().FindAll(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null);
 
-    // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
+    /// <summary>Returns a refusal if a correction would widen a lesson's audience, or narrow it without being asked to.</summary>
+    public Refusal? ValidateReplacement(Audience? requested, LessonInfo old, List<Audience> circles, bool isPublic) =>
+        requested switch
+        {
+            { IsPrivate: false } wider when !isPublic && !circles.Contains(wider) => new(
+                ErrorCodes.InvalidParams,
+                $"The old lesson's audience is '{GetName(old.Audience)}', so its replacement cannot go to '{GetName(wider)}'. "
+                    + "Nothing was shared. Omit the audience, then call lessons.publish."
+            ),
+
+            // Nothing is published unasked, because a model may have written the correction.
+            null when old.Audience.IsPublic && !access.GetDefaultAudience(scope).IsPublic => new(
+                ErrorCodes.InvalidParams,
+                "Nothing was changed: the lesson is public, so its correction needs an audience. Pass 'public' to publish the correction. "
+                    + "Pass a circle's name or 'private' to correct it only there, which leaves the public text unchanged."
+            ),
+            _ => null,
+        };
+
     public List<Audience> GetReplacementAudiences(Audience? requested, LessonInfo old, List<Audience> circles, bool isPublic)
     {
         var fallback = access.GetDefaultAudience(scope);

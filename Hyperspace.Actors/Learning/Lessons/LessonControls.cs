@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -27,6 +28,18 @@ public sealed record LessonStanding(IReadOnlyList<Audience> Erased, CircleInfo? 
 
     /// <summary>Whether an admin's takedown is in force.</summary>
     public bool IsTakenDown { get; init; }
+
+    /// <summary>Whether an admin has restored the lesson, so that another member's correction needs an admin's approval.</summary>
+    public bool IsRestored { get; init; }
+
+    /// <summary>Whether the lesson corrects a lesson that its circle still has.</summary>
+    public bool HasSharedOriginal { get; init; }
+
+    /// <summary>Whether agents receive the lesson only after its playbook is resumed.</summary>
+    public bool IsPaused { get; init; }
+
+    /// <summary>The circles of the scope in which an edit replaces the lesson.</summary>
+    public IReadOnlyList<Audience> SharedWith { get; init; } = [];
 }
 
 /// <summary>Predicts the effects of changes with the rules that carry them out, and lists hidden lessons. This type is thread-safe.</summary>
@@ -48,6 +61,7 @@ public sealed class LessonControls
             var policy = new LessonAudiencePolicy(state, _access, scope);
             var deletion = new LessonDeletion(lesson.TaskType, state, scope, new(lesson.TaskType, state, scope, policy));
             var isTakenDown = state.IsTakenDown(lesson.Id);
+            var originals = state.GetReports(lesson.Id).SelectMany(report => report.Lesson!.Replaces).SelectMany(state.GetReports);
 
             // A takedown leaves its author a private copy, whose owner is the circle.
             var circle = lesson
@@ -60,11 +74,27 @@ public sealed class LessonControls
                 IsAdmin = circle is not null && state.IsAdmin(circle.Audience),
                 NeedsReview = circle is not null && state.NeedsReview(circle.Audience),
                 HasOtherAuthor = deletion.HasOtherAuthor(lesson.Id),
-                CorrectsOtherAuthor = state.GetReports(lesson.Id).SelectMany(report => report.Lesson!.Replaces).Any(deletion.HasOtherAuthor),
+                CorrectsOtherAuthor = deletion.RestoresOriginal(lesson.Id),
                 IsRejectedHere = state.GetVotes(lesson.Id).Exists(vote => vote.Author == state.Self && vote.Vote!.IsRejected),
                 IsTakenDown = isTakenDown,
+                IsRestored = circle is not null && state.IsRestored(lesson.Id, circle.Audience),
+                HasSharedOriginal = originals.Any(report => report.Audience == circle?.Audience),
+                IsPaused = IsPaused(lesson, scope),
+                SharedWith = policy.GetAudiences(lesson).FindAll(audience => audience.CircleId is not null),
             };
         });
+
+    /// <inheritdoc cref="Playbook.Withholds"/>
+    public bool IsPaused(LessonInfo lesson, ProjectScope scope) =>
+        _view.Catalog.GetPlaybook(lesson.TaskType).Withholds(lesson, scope.IsUnrestricted ? _access.Directory.GetReaderScope(lesson.Audience) : scope);
+
+    /// <summary>Returns whether a record that awaits review is a lesson that agents receive only after its playbook is resumed.</summary>
+    public bool IsPaused(SignedEnvelope record, ProjectScope scope) =>
+        SignedLesson.Read(record) is { Lesson: not null } report && IsPaused(_view.Read(state => state.Preview(report)), scope);
+
+    /// <summary>Returns the IDs of the corrections of the lessons whose ID starts with a prefix, in all scopes.</summary>
+    public List<string> FindCorrections(string idPrefix) =>
+        _view.Read(state => state.FindCorrected(idPrefix).SelectMany(state.ListCorrections).Select(report => report.LessonId).Distinct().ToList());
 
     /// <summary>Returns the lessons that the user has hidden in a scope. A token's scope has none.</summary>
     public async Task<List<LessonEntry>> ListHiddenAsync(ProjectScope scope, CancellationToken cancellationToken)

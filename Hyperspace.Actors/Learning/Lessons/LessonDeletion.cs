@@ -24,12 +24,20 @@ internal sealed class LessonDeletion(string taskType, LessonState state, Project
         var hidingVotes = idsToHide.Select(id => voting.ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
 
         // A rejection comes last, because it can take the slot of a hiding vote.
-        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.RejectDeleted(lesson)] : [];
+        var rejects = lesson.IsGenerated && scope.Origin == TextOrigin.Person && !(lesson.Rewords is not null && RestoresOriginal(lesson.Id));
+        LessonWrite[] rejection = rejects ? [voting.RejectDeleted(lesson)] : [];
         return edit with { Written = [.. edit.Written, .. hidingVotes, .. rejection] };
     }
 
     /// <summary>Returns whether another person in the scope has reported a lesson.</summary>
     public bool HasOtherAuthor(string id) => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience));
+
+    /// <summary>Returns whether deleting a correction brings another person's lesson back.</summary>
+    public bool RestoresOriginal(string id) =>
+        state
+            .GetReports(id)
+            .SelectMany(report => report.Lesson!.Replaces)
+            .Any(old => HasOtherAuthor(old) && state.Find(old)?.Lesson is { ReplacedBy: not null } original && !original.Stage.Has(StageReasons.Rejected));
 
     // The user's earlier versions of a lesson are deleted with it, or they would become active again.
     private List<string> GetVersionIds(string lessonId)

@@ -306,6 +306,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
             return lesson.Refusal;
         }
 
+        if (old.ReplacedBy is not null || old.Stage.Has(StageReasons.Rejected))
+        {
+            return FindRepeated(add, lesson.Value, old) is { } repeated ? new LessonEdit([repeated.LessonId], [repeated.Audience], []) : RefuseOutdated(old);
+        }
+
         string[] plainIds = [PlaybookRules.GetBulletId(lesson.Value)];
         if (old.IsGenerated)
         {
@@ -316,13 +321,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         var current = Policy.GetAudiences(old);
         var circles = current.FindAll(audience => audience.CircleId is not null);
         var isPublic = current.Contains(Audience.Public);
-        if (add.Audience is { IsPrivate: false } requested && !isPublic && !circles.Contains(requested))
+        if (Policy.ValidateReplacement(add.Audience, old, circles, isPublic) is { } invalid)
         {
-            return new Refusal(
-                ErrorCodes.InvalidParams,
-                $"The old lesson's audience is '{Policy.GetName(old.Audience)}', so its replacement cannot go to '{Policy.GetName(requested)}'. "
-                    + "Nothing was shared. Omit the audience, then call lessons.publish."
-            );
+            return invalid;
         }
 
         var audiences = Policy.GetReplacementAudiences(add.Audience, old, circles, isPublic);
@@ -348,6 +349,39 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         lesson.Value.CorrectedMs = (ulong)(old.FirstLearntAt ?? old.LearntAt ?? now).ToUnixTimeMilliseconds();
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
+    }
+
+    // A client repeats a request whose reply was lost. The old lesson may then be a private copy, whose audience the client passes.
+    private SignedLesson? FindRepeated(LessonCommands.Add add, LessonRecord draft, LessonInfo old)
+    {
+        return state.ListCorrections(old.Id).Find(known => state.Find(known.LessonId)?.Lesson.In(scope) is not null && Matches(known));
+
+        bool Matches(SignedLesson known)
+        {
+            var copy = new LessonRecord(draft) { Text = Redactor.Apply(draft.Text, known.Audience) };
+            return copy.Text == known.Lesson!.Text
+                && (add.Audience is not { IsPrivate: false } || add.Audience == (known.HeldFor ?? known.Audience))
+                && TriggerRules.Prepare(copy, text => Redactor.Apply(text, known.Audience)) is null
+                && (add.Before is null || copy.Before.Equals(known.Lesson.Before));
+        }
+    }
+
+    private Refusal RefuseOutdated(LessonInfo old)
+    {
+        var current = old;
+        HashSet<string> seen = [];
+        while (current.ReplacedBy is { } next && seen.Add(next) && state.Find(next)?.Lesson is { } later && later.In(scope) is not null)
+        {
+            current = view.Catalog.GetStaged(later, scope, access.Directory);
+        }
+
+        var cause = current switch
+        {
+            _ when current.Stage.Has(StageReasons.Rejected) => $"lesson {current.Id} was taken down. Restore it first, or add a new lesson",
+            { ReplacedBy: null } => $"the lesson was replaced by {current.Id}. Edit that version instead",
+            _ => "the lesson was replaced by a lesson that is not available here. Add a new lesson instead",
+        };
+        return new(ErrorCodes.Conflict, $"Nothing was changed: {cause}.");
     }
 
     // The section decides who receives a lesson. A derived lesson's tools have signatures, which tell them from others with the same name.

@@ -188,6 +188,19 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns the reports of the corrections that have a text.</summary>
     public List<SignedLesson> FindCorrections(string text) => SelectReports(Get(TextKey + text).FindAll(IsTrusted));
 
+    /// <summary>Returns the reports that correct a lesson, even an erased one.</summary>
+    public List<SignedLesson> ListCorrections(string id) => SelectReports(Get(ReplacesKey + id));
+
+    /// <summary>Returns the IDs of the corrected lessons that start with a prefix, including erased ones.</summary>
+    public IEnumerable<string> FindCorrected(string idPrefix)
+    {
+        var start = ReplacesKey + idPrefix;
+        return _byKey.Keys.Where(key => key.StartsWith(start, StringComparison.Ordinal)).Select(key => key[ReplacesKey.Length..]);
+    }
+
+    /// <summary>Returns the lesson that a report would add.</summary>
+    public LessonInfo Preview(SignedLesson report) => Describe([report]).Lesson;
+
     /// <summary>Returns whether this peer or one of its linked devices signed a record.</summary>
     public bool IsOwn(SignedLesson record) => IsSamePerson(record, self);
 
@@ -248,7 +261,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         // An agent never reads a lesson beside its correction.
         if (reports[0].Lesson!.Replaces.FirstOrDefault(old => Outlasts(old, id)) is { } kept)
         {
-            lesson = lesson.Because(StageReasons.Outvoted, $"it needs more helpful ratings, or an admin's approval, to replace lesson {kept[..8]}");
+            var needs = IsRestored(kept, reports[0].Audience) ? "an admin's approval" : "more helpful ratings, or an admin's approval,";
+            lesson = lesson.Because(StageReasons.Outvoted, $"it needs {needs} to replace lesson {kept[..8]}");
         }
 
         // A fact only says that an error occurs, so it gives way to a rule about that error.
@@ -298,7 +312,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var policy = FindPolicy(record.Audience);
         var mayReject = IsOwn(record) || policy?.IsEndorsed(record.Id, record.Author) == true;
-        return record.Vote is { IsRejected: true } && mayReject && policy?.IsSlotRestored(record.LessonId) != true && !Get(record.LessonId).Exists(Withdraws);
+        return record.Vote is { IsRejected: true } vote && mayReject && !IsOverruled(vote) && !Get(record.LessonId).Exists(Withdraws);
+
+        bool IsOverruled(LessonVote rejection) =>
+            IsRestored(rejection.LessonId, record.Audience) || (rejection.RejectedWith.Length > 0 && IsRestored(rejection.RejectedWith, record.Audience));
 
         // A vote in a circle that this peer has left cannot be replaced, so a later private vote overrules it.
         bool Withdraws(SignedLesson later) =>
@@ -380,13 +397,26 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     private bool IsRestored(LessonInfo lesson) => lesson.GetAudiences().Exists(audience => IsRestored(lesson.Id, audience));
 
-    /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
+    /// <summary>Returns the corrections that count. A correction that is held back or taken down counts only for a private lesson.</summary>
     private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
     {
         var isShared = reports.Exists(report => !report.Audience.IsPrivate);
         var corrections = SelectReports(Get(ReplacesKey + id).FindAll(correction => MayReplace(correction, id)));
-        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null));
+        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && (correction.HeldFor is not null || EndsInTakedown(correction))));
         return corrections;
+    }
+
+    // An author keeps private copies of a correction that was taken down, and of its earlier versions.
+    private bool EndsInTakedown(SignedLesson correction)
+    {
+        List<string> ids = correction.Audience.CircleId is null ? [correction.LessonId] : [];
+        for (var i = 0; i < ids.Count; i++)
+        {
+            var later = Get(ReplacesKey + ids[i]).Where(report => report.Audience.IsPrivate);
+            ids.AddRange([.. later.Select(report => report.LessonId).Except(ids)]);
+        }
+
+        return ids.Exists(IsTakenDown);
     }
 
     private LessonInfo ApplyCorrectionsAndRatings(LessonInfo lesson, List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
@@ -661,7 +691,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             return true;
         }
 
-        var isEndorsed = FindPolicy(correction.Audience) is { } policy && policy.IsEndorsed(correction.Id, correction.Author);
+        var isEndorsed =
+            FindPolicy(correction.Audience) is { } policy
+            && (policy.IsEndorsed(correction.Id, correction.Author) || policy.IsSlotRestored(correction.LessonId));
         return isEndorsed || (!IsRestored(report.LessonId, report.Audience) && IsPreferred(correction, report.LessonId));
     }
 

@@ -58,7 +58,7 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
             audience = Audience.PrivateTo(audience.Owner);
         }
 
-        return new([], [], [.. state.GetWordings(lesson.Id).Select(id => RejectIn(id, audience, hides: false))]);
+        return new([], [], [.. state.GetWordings(lesson.Id).Select(id => RejectIn(id, audience, hides: false, id == lesson.Id ? "" : lesson.Id))]);
     }
 
     /// <summary>Returns the vote that keeps the rewordings of a deleted lesson out of use.</summary>
@@ -87,7 +87,7 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
             from known in state.GetVotes(wording)
             where known.Author == state.Self && (known.Audience.IsPrivate || scope.Includes(known.Audience))
             where known.Vote!.IsRejected || known.Vote.IsHidden
-            select ChangeVote(wording, known.Audience, vote => (vote.IsRejected, vote.IsHidden) = (false, false));
+            select ChangeVote(wording, known.Audience, vote => (vote.IsRejected, vote.IsHidden, vote.RejectedWith) = (false, false, ""));
         return new([], [], [.. writes]);
     }
 
@@ -98,8 +98,10 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
     }
 
     // The vote holds no text, so it outlasts the lesson.
-    private LessonWrite RejectIn(string id, Audience audience, bool hides) => ChangeVote(id, audience, vote =>
+    private LessonWrite RejectIn(string id, Audience audience, bool hides, string rewording = "") => ChangeVote(id, audience, vote =>
         {
+            // A wording's own rejection outlasts the restoration of its rewording.
+            vote.RejectedWith = vote is { IsRejected: true, RejectedWith: "" } ? "" : rewording;
             vote.TaskType = taskType;
             vote.IsRejected = true;
             vote.IsHidden |= hides;

@@ -31,6 +31,10 @@ internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Par
     /// <summary>Returns whether a freeze keeps a lesson, of any task type, from this task type's agents.</summary>
     public bool FreezesOut(LessonInfo lesson, ProjectScope scope) => Parts.Any(part => part.FreezesOut(lesson) && part.Binds(scope));
 
+    /// <summary>Returns whether a freeze or a suspension keeps a lesson from a scope's agents, even after an approval.</summary>
+    public bool Withholds(LessonInfo lesson, ProjectScope scope) =>
+        FreezesOut(lesson, scope) || (PlaybookSections.IsFromFeedback(lesson) && GetBinding(scope).Any(part => part.IsSuspended));
+
     /// <summary>Returns one of the task type's lessons with the stage that it has for a scope's agents. Every route to a lesson passes here.</summary>
     public LessonInfo Apply(LessonInfo lesson, ProjectScope scope)
     {

@@ -26,22 +26,20 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
 
     private string Readers => lesson.IsGenerated ? $"Agents of task type {lesson.TaskType}" : "Agents";
 
-    private string Pause => lesson.Stage.Has(StageReasons.Frozen | StageReasons.Suspended) ? " Agents do not receive it until the playbook is resumed." : "";
-
     /// <summary>Returns the action that brings back a lesson which a takedown has erased.</summary>
     public static Dto.LessonAction RestoreErased(string circle) =>
         new("restore", $"The lesson returns at every member of the circle {circle} once its author is online, unless the author has deleted it.");
 
     /// <summary>Returns an admin's decisions about a record that awaits review.</summary>
-    public static Dto.LessonAction[] ForPending(string circle) =>
+    public static Dto.LessonAction[] ForPending(string circle, bool isPaused) =>
         [
-            new("approve", $"The agents of every member of the circle {circle} receive it. Take down undoes this."),
+            new("approve", $"The agents of every member of the circle {circle} receive it{DescribePause(isPaused)}. Take down undoes this."),
             new("takedown", $"{DescribeErasure(circle)} To undo this, an admin passes its ID to 'hyperspace lessons restore'."),
         ];
 
     /// <summary>Returns the approval of a held text, which any person can give.</summary>
-    public static Dto.LessonAction ApproveFor(string readers, Audience audience, IPeerDirectory directory, string caveat = "") =>
-        new("approve", $"{readers} receive it {Locate(audience, directory)}.{caveat} To undo this, take it down or delete it.");
+    public static Dto.LessonAction ApproveFor(string readers, Audience audience, IPeerDirectory directory, bool isPaused) =>
+        new("approve", $"{readers} receive it {Locate(audience, directory)}{DescribePause(isPaused)}. To undo this, take it down or delete it.");
 
     /// <summary>Returns the available actions. A reversible action comes before the irreversible one with the same purpose.</summary>
     public List<Dto.LessonAction> List()
@@ -69,6 +67,8 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
 
     private static string DescribeErasure(string circle) => $"It is erased at every member of the circle {circle}. Its author keeps a private copy.";
 
+    private static string DescribePause(bool isPaused) => isPaused ? ", but only after the playbook is resumed" : "";
+
     private static string Locate(Audience audience, IPeerDirectory directory) =>
         audience switch
         {
@@ -76,6 +76,8 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
             _ when directory.FindCircle(audience) is { } circle => $"at every member of the circle {circle.Name}",
             _ => "on this peer only",
         };
+
+    private string Locate(IEnumerable<Audience> audiences) => string.Join(", and ", audiences.Select(audience => Locate(audience, directory)));
 
     private string? DescribeApproval()
     {
@@ -92,7 +94,7 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
 
         // Another author's public lesson is approved as a private copy.
         var audience = lesson.HeldFor ?? (lesson.Audience.IsPublic && !IsOwn ? Audience.Private : lesson.Audience);
-        return ApproveFor(Readers, audience, directory, Pause).Effect;
+        return ApproveFor(Readers, audience, directory, standing.IsPaused).Effect;
     }
 
     private string? DescribeRestoration()
@@ -112,20 +114,36 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
             { Circle: { } circle, IsAdmin: true } => DescribeErasure(circle.Name) + (lesson.Audience.IsPublic ? " Its public copy stays." : ""),
             _ when lesson.Audience.IsPrivate => "This peer’s agents stop receiving it. It stays listed as retired.",
             _ => $"This peer’s agents stop receiving it. {OthersKeepIt}",
+        } + DescribeOriginal();
+
+    private string DescribeOriginal() =>
+        standing switch
+        {
+            _ when lesson.Rewords is not null => " Its earlier wordings are retired with it.",
+            { IsAdmin: true, HasSharedOriginal: true } => " The lesson that it corrects returns.",
+            _ => "",
         };
 
     private string DescribeEdit()
     {
         var kind = lesson.IsGenerated ? $" It keeps its counts, and still reaches only task type {lesson.TaskType}." : " Its ratings and counts start again.";
         var isReleased = lesson.ListedStage.Kind != StageKind.Active || lesson.Origin >= TextOrigin.Web;
-        var approval = isReleased && Pause.Length == 0 ? " Saving approves the lesson, so agents receive it." : Pause;
+        var release = isReleased ? " Saving approves the lesson, so agents receive it." : "";
+        var approval = standing.IsPaused ? " Agents do not receive it until the playbook is resumed." : release;
+        var shared = standing.SharedWith.Concat(lesson.Audience.IsPublic ? [Audience.Public] : []).DefaultIfEmpty(lesson.Audience);
+        if (standing is { IsRestored: true, IsAdmin: false, HasOtherAuthor: true })
+        {
+            return $"This text replaces the lesson on this peer. An admin restored the lesson, so your text replaces it {Locate(shared)} only after an admin "
+                + $"approves it.{kind}{approval} To undo this, delete your version.";
+        }
+
         var team = standing switch
         {
             { NeedsReview: true } => " An admin must approve it first.",
             { Circle: not null, IsAdmin: false, HasOtherAuthor: true } => " Other members keep the old text if their ratings favor it.",
             _ => "",
         };
-        return $"This text replaces the lesson {Locate(lesson.Audience, directory)}.{kind}{approval}{team} To undo this, edit it again.";
+        return $"This text replaces the lesson {Locate(shared)}.{kind}{approval}{team} To undo this, edit it again.";
     }
 
     // Take down already retires a private lesson reversibly.
@@ -137,9 +155,8 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
     private string DescribeDeletion()
     {
         var shared = standing.Erased.Where(audience => !audience.IsPrivate).DefaultIfEmpty(Audience.Private);
-        var places = string.Join(", and ", shared.Select(audience => Locate(audience, directory)));
         var others = standing.HasOtherAuthor ? " Another member also recorded it, and that copy is only hidden here." : "";
         var original = standing.CorrectsOtherAuthor ? " The other member’s lesson that it corrects returns." : "";
-        return $"The lesson and your earlier versions of it are erased {places}.{others}{original} {Irreversible}";
+        return $"The lesson and your earlier versions of it are erased {Locate(shared)}.{others}{original} {Irreversible}";
     }
 }

@@ -55,7 +55,7 @@ internal sealed class LessonResults(
         {
             [var lesson] => lesson,
             [] => throw JsonRpcException.FromRefusal(
-                new Refusal(ErrorCodes.NotFound, $"No lesson has the ID '{prefix}'. It may have been deleted. Call lessons.list for the current IDs.")
+                new Refusal(ErrorCodes.NotFound, $"No lesson has the ID '{prefix}'. {await ExplainAbsenceAsync(prefix, cancellationToken)}")
             ),
             var matches => throw JsonRpcException.BadParams(
                 $"The ID '{prefix}' matches {matches.Count} lessons. "
@@ -145,6 +145,20 @@ internal sealed class LessonResults(
     }
 
     private static string GetStatus(LessonInfo lesson) => lesson.IsHidden ? Hidden : lesson.ListedStage.Status;
+
+    // An author's edit erases the old text at the other members.
+    private async Task<string> ExplainAbsenceAsync(string prefix, CancellationToken cancellationToken)
+    {
+        foreach (var id in controls.FindCorrections(prefix))
+        {
+            if (await inventory.FindAsync(directory.GetRequestScope(), id, cancellationToken) is [{ Lesson.ReplacedBy: null }])
+            {
+                return $"It was replaced by {id}. Use that version instead.";
+            }
+        }
+
+        return "It may have been deleted. Call lessons.list for the current IDs.";
+    }
 
     private Dto.Lesson ToDetailsWithActions(LessonEntry entry) =>
         ToDetails(entry) with

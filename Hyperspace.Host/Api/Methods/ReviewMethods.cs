@@ -88,7 +88,9 @@ internal sealed class ReviewMethods(
                 author,
                 directory.GetDisplayName(author, record.Audience),
                 directory.GetAudienceName(record.Audience),
-                Actions: moderation.IsAdmin(record.Audience.Owner) ? LessonActions.ForPending(directory.GetAudienceName(record.Audience)) : []
+                Actions: moderation.IsAdmin(record.Audience.Owner)
+                    ? LessonActions.ForPending(directory.GetAudienceName(record.Audience), controls.IsPaused(record, actors.Scope))
+                    : []
             );
         return new Dto.PendingPage([.. page.Concat(outside.Select(item => item.Record)).Take(limit)], total + outside.Count);
     }
@@ -140,7 +142,13 @@ internal sealed class ReviewMethods(
         var names = resolved.Select(target => target.Circle?.Name).OfType<string>().Union(outside.Select(match => match.Item.Record.Audience));
         var decided = all.IntersectBy(resolved.Select(target => target.Slot).Concat(outside.Select(match => match.Item.Record.Id)), entry => entry.Id).ToList();
         var current = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
-        return new Dto.ReviewResult([.. names], isWaiting, [.. request.Decision == "takedown" ? NameCopies(decided, current) : NameWithheld(decided, current)]);
+        var warnings = request.Decision switch
+        {
+            "takedown" => NameCopies(decided, current),
+            "restore" => NameWithheld(decided, current).Concat(NameErased(resolved, current)),
+            _ => NameWithheld(decided, current),
+        };
+        return new Dto.ReviewResult([.. names], isWaiting, [.. warnings]);
     }
 
     private bool IsRemovedOnlyHere(LessonInfo lesson) =>
@@ -206,6 +214,11 @@ internal sealed class ReviewMethods(
         from entry in current.IntersectBy(decided.Select(entry => entry.Id), entry => entry.Id)
         where !entry.Lesson.IsDelivered
         select $"Agents do not receive lesson {entry.Id}, because {entry.Lesson.Stage.Explanation ?? "it is not active. See 'hyperspace lessons show'"}.";
+
+    private static IEnumerable<string> NameErased(List<Target> restored, List<LessonEntry> current) =>
+        from target in restored.DistinctBy(target => (target.Circle?.Id, target.Slot))
+        where target is { Circle: not null, Id: null } && PlaybookRules.IsBulletId(target.Slot) && !current.Exists(entry => entry.Id == target.Slot)
+        select $"This peer does not have lesson {target.Slot} yet. {LessonActions.RestoreErased(target.Circle!.Name).Effect}";
 
     private static List<Target> Resolve(List<Target> known, string prefix)
     {

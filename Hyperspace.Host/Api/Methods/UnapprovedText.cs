@@ -11,7 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Lists the lessons and notes that agents wrote after reading outside text. Approving one signs it again, with a person as its origin.</summary>
-internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventory, IPeerDirectory directory)
+internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventory, LessonControls controls, IPeerDirectory directory)
 {
     /// <summary>Returns the items in the request's scope, each with a function that approves it and returns whether it waits for a member.</summary>
     public async Task<List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>> ListAsync(bool includesCandidates, CancellationToken cancellationToken)
@@ -55,7 +55,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             text += $" | recent runs: {check.For} for, {check.Against} against";
         }
 
-        return Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin);
+        return Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin, controls.IsPaused(lesson, actors.Scope));
     }
 
     private Dto.PendingRecord Describe(MemoryNote note)
@@ -64,10 +64,10 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         return Describe(note.Id, "note", text, note.Author, note.HeldFor ?? note.Audience, note.Origin);
     }
 
-    private Dto.PendingRecord Describe(string id, string kind, string text, string author, Audience to, TextOrigin origin) =>
+    private Dto.PendingRecord Describe(string id, string kind, string text, string author, Audience to, TextOrigin origin, bool isPaused = false) =>
         new(id, kind, text, author, directory.GetDisplayName(author), directory.GetAudienceName(to), OutsideText.GetName(origin))
         {
-            Actions = [LessonActions.ApproveFor("Agents", to, directory)],
+            Actions = [LessonActions.ApproveFor("Agents", to, directory, isPaused)],
         };
 
     private async Task<bool> ApproveAsync(LessonEntry lesson)

@@ -83,7 +83,7 @@ internal static class LessonsCommand
         var id = new Argument<string?>("ID") { Description = "The lesson's ID, or a unique prefix.", Arity = ArgumentArity.ZeroOrOne };
         var all = new Option<bool>("--all") { Description = "Send all your active private lessons, after a confirmation. Requires --audience." };
         var taskType = new Option<string?>("--task-type") { Description = "Limit --all to one task type." };
-        return new ApiCommand<LessonsPublish>("publish", "Send your lessons to the public, after a confirmation, or to a circle.")
+        return new ApiCommand<LessonsPublish>("publish", "Send your lessons to the public, after a confirmation, or to a circle. This approves a held lesson.")
         {
             id,
             all,
@@ -233,6 +233,11 @@ internal static class LessonsCommand
     {
         var lesson = await cli.CallAsync(new LessonsGet(request.Id));
         var content = new LessonsAdd(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience, Before: lesson.Before);
+        if (lesson.Actions?.Any(action => action.Name == "approve") is true)
+        {
+            Print.Notices([$"Lesson {LessonFormatter.Shorten(lesson.Id)} is not approved yet. Publishing also approves it."]);
+        }
+
         await ShareAsync(cli, request, content, sent =>
             $"Published lesson {LessonFormatter.Shorten(sent.Id)} to {LessonFormatter.DescribeAudience(request.Audience)}.{DescribeDelivery(sent)}"
         );

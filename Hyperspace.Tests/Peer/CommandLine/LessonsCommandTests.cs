@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Network;
 
@@ -43,6 +45,22 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         await Cli.RunAsync(null, [.. share, "--yes"]);
         Assert.Equal("production", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(other.Id))).Audience);
         Assert.Equal("production", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(lesson.Id))).Audience);
+    }
+
+    [Fact]
+    public async Task Publishing_a_held_lesson_says_that_it_approves_it()
+    {
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var ada = await network.StartAsync("ada");
+        var topic = new ReflectionTopic("triage", Contracts.Circles.Audience.Private, Project: null);
+        var lesson = new DerivedLesson("look_up", "Pass the ID.", Hold: "it overrides a check");
+        var derive = new PlaybookMessages.Derive(topic, "reflections", lesson, new('a', 64), Contracts.Circles.ProjectScope.Unrestricted);
+        var held = await ada.AskAsync<ActorKeys.Learning, Contracts.SelfImproving.LessonInfo>(derive);
+        var variables = new Dictionary<string, string> { ["HYPERSPACE_APPROVE"] = "1", ["AI_AGENT"] = "" };
+
+        var preview = await Cli.RunInAsync(ada.DataDirectory, variables, "lessons", "publish", held.Id, "--preview", "--data", ada.DataDirectory);
+
+        Assert.Contains("Publishing also approves it.", preview.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

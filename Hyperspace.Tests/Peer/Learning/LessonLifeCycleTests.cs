@@ -192,7 +192,7 @@ public sealed class LessonLifeCycleTests : IDisposable
                 {
                     0 => new LessonCommands.Add(Tag, text),
                     1 => new LessonCommands.Delete(Tag, id!),
-                    2 or 3 => new LessonCommands.Add(Tag, text) { Replaces = id },
+                    2 or 3 when member.Get(id!).ReplacedBy is null => new LessonCommands.Add(Tag, text) { Replaces = id },
                     var kind => new LessonCommands.Rate(Tag, id!, kind % 2 == 0),
                 }
             );
@@ -249,7 +249,9 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Audience.Public));
         Assert.Equal(Audience.Public, _ada.Get(id).Audience);
         await _bob.RateAsync(id, true);
-        await _ada.AddAsync("Written by a model.", id);
+        var correction = new LessonCommands.Add(Tag, "Written by a model.") { Replaces = id };
+        Assert.Equal(ErrorCodes.InvalidParams, _ada.Refuse(correction));
+        await _ada.RunAsync(correction with { Audience = Circle });
 
         var published = Assert.Single(_sent, envelope => envelope.Audience.IsPublic).TryParse(LessonRecord.Parser)!;
         Assert.Equal(("", "peer/public"), (published.Project, Assert.Single(published.Tools).Id));
