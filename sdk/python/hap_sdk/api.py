@@ -2353,6 +2353,10 @@ class Resumption(Record):
     """The ID of the task that resumes this task, if any."""
     obstacle: Optional[str]
     """The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can."""
+    step_limit: Optional[str]
+    """An explanation of a step's own budget or timeout that made the task fail, and that resuming keeps. Null if there is none."""
+    timeout_ms: Optional[int]
+    """The task's timeout in milliseconds, which a resumed task has by default. Null if the task has no deadline."""
 
 
 class Retraction(Record):
@@ -2395,7 +2399,7 @@ class ReviewResult(Record):
     waiting: bool
     """Whether no other member has received the decision yet. Members receive it when they connect."""
     warnings: Optional[List[str]]
-    """The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive."""
+    """The copies of a taken-down lesson in other task types, and the approved or restored lessons that agents do not receive yet."""
 
 
 class ReviewedCorrection(Record):
@@ -2634,6 +2638,8 @@ class Session(Record):
     """The number of tool calls and model requests that are running."""
     tasks: SessionTasks
     """The session's tasks by status, with their cost and their failures."""
+    outlay: Optional[float]
+    """The amount spent, plus the payments of open tasks and running calls, which are still reserved. Present with 'with_outlay'."""
 
 
 class SessionSettlement(Record):
@@ -2674,6 +2680,8 @@ class SessionTasks(Record):
     """The failed tasks grouped by reason, largest group first."""
     wait_reason: Optional[str]
     """The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn."""
+    denied: int
+    """The number of failed tasks with a denied approval, which cannot be resumed."""
 
 
 class Settlement(Record):

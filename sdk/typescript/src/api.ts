@@ -985,7 +985,7 @@ export interface LearningFeedbackParams {
   rater?: string | null | undefined
   /** The time of the rating. If its rater has been erased since, the feedback is rejected. */
   ratedAt?: string | null | undefined
-  /** A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected answer. */
+  /** A remark with or without a right answer. It follows the correction after "Remark: ", and is never an expected answer. */
   remark?: string | null | undefined
   /** Whether to withdraw the rater's earlier feedback instead, whatever the reward and the texts are. From a reviewer without a rater or a link, it also takes the run out of the review queue. Default: false. */
   withdraw?: boolean | null | undefined
@@ -1171,7 +1171,7 @@ export interface LessonsAddParams {
   text: string
   /** The task type. The default is "general". A correction always has the task type of the replaced lesson. */
   taskType?: string | null | undefined
-  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson is published only if the audience parameter is "public". */
+  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson needs the audience parameter: "public" publishes it. A lesson that was replaced or taken down cannot be corrected. */
   replaces?: string | null | undefined
   /** The IDs of the network tools that the lesson is about. */
   tools?: string[] | null | undefined
@@ -1677,6 +1677,8 @@ export interface RecursiveListParams {
   status?: "working" | "input-required" | "completed" | "failed" | "canceled" | null | undefined
   /** Whether to also list the earlier attempts of resumed tasks. Default: false. */
   includeReplaced?: boolean | null | undefined
+  /** Whether a list of failed tasks has their errors. Without them, a long list is much faster. Default: true. */
+  withErrors?: boolean | null | undefined
 }
 
 /** The parameters of recursive.plan. */
@@ -2051,12 +2053,16 @@ export interface StateGetParams {
   from?: number | null | undefined
   /** Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task. Default: true. */
   taskText?: boolean | null | undefined
+  /** Whether to return the session's outlay. The time that this takes grows with the number of open tasks. Default: false. */
+  withOutlay?: boolean | null | undefined
 }
 
 /** The parameters of state.list. */
 export interface StateListParams {
   /** The maximum number of sessions to return. Default: 20. */
   limit?: number | null | undefined
+  /** The pagination cursor: the ID of the last session on the previous page. */
+  before?: string | null | undefined
 }
 
 /** The parameters of state.resume. */
@@ -2073,6 +2079,8 @@ export interface StateResumeParams {
   taskBudget?: number | string | BudgetTerms | null | undefined
   /** Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to repeat. */
   startedUntil?: string | null | undefined
+  /** The timeout for each task's remaining steps, in milliseconds. Defaults to the task's own timeout. */
+  taskTimeoutMs?: number | null | undefined
 }
 
 /** The parameters of token.create. */
@@ -4483,6 +4491,10 @@ export interface Resumption {
   resumedBy: string | null
   /** The reason that the task cannot be resumed in any session, such as a denied approval. Null if it can. */
   obstacle: string | null
+  /** An explanation of a step's own budget or timeout that made the task fail, and that resuming keeps. Null if there is none. */
+  stepLimit?: string | null
+  /** The task's timeout in milliseconds, which a resumed task has by default. Null if the task has no deadline. */
+  timeoutMs?: number | null
 }
 
 /** The result of retracting a run or lesson. */
@@ -4521,7 +4533,7 @@ export interface ReviewResult {
   circles: string[]
   /** Whether no other member has received the decision yet. Members receive it when they connect. */
   waiting: boolean
-  /** The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive. */
+  /** The copies of a taken-down lesson in other task types, and the approved or restored lessons that agents do not receive yet. */
   warnings?: string[] | null
 }
 
@@ -4747,6 +4759,8 @@ export interface Session {
   runningCalls: number
   /** The session's tasks by status, with their cost and their failures. */
   tasks: SessionTasks
+  /** The amount spent, plus the payments of open tasks and running calls, which are still reserved. Present with 'withOutlay'. */
+  outlay?: number
 }
 
 /** The result of settling a session. */
@@ -4785,6 +4799,8 @@ export interface SessionTasks {
   failures: FailureReason[]
   /** The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn. */
   waitReason: string | null
+  /** The number of failed tasks with a denied approval, which cannot be resumed. */
+  denied: number
 }
 
 /** A peer's statement of its net debts with other peers for one settlement period (round). */

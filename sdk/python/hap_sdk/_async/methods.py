@@ -648,8 +648,7 @@ class LearningMethods(Methods):
             person's approval. Default: user.
         rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
         rated_at: The time of the rating. If its rater has been erased since, the feedback is rejected.
-        remark: A remark beside the right answer, or instead of it. It follows the correction after "Remark: ", and is never an expected
-            answer.
+        remark: A remark with or without a right answer. It follows the correction after "Remark: ", and is never an expected answer.
         withdraw: Whether to withdraw the rater's earlier feedback instead, whatever the reward and the texts are. From a reviewer
             without a rater or a link, it also takes the run out of the review queue. Default: False.
         """
@@ -975,8 +974,8 @@ class LessonsMethods(Methods):
         text: The lesson, in one or two sentences.
         task_type: The task type. The default is "general". A correction always has the task type of the replaced lesson.
         replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's kind, task type and
-            audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson is
-            published only if the audience parameter is "public".
+            audience, and a generated lesson's counts. A person's correction approves a held lesson. A correction of a public lesson
+            needs the audience parameter: "public" publishes it. A lesson that was replaced or taken down cannot be corrected.
         tools: The IDs of the network tools that the lesson is about.
         audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
             private.
@@ -1872,6 +1871,7 @@ class RecursiveMethods(ServeMixin, Methods):
         limit: Optional[int] = None,
         status: Optional[Literal["working", "input-required", "completed", "failed", "canceled"]] = None,
         include_replaced: Optional[bool] = None,
+        with_errors: Optional[bool] = None,
     ) -> List[api.ListedTask]:
         """Lists this peer's tasks, newest first.
 
@@ -1880,8 +1880,16 @@ class RecursiveMethods(ServeMixin, Methods):
         limit: The maximum number of tasks to return. Default: 100.
         status: Returns only tasks with this status. With "failed", each task has its error.
         include_replaced: Whether to also list the earlier attempts of resumed tasks. Default: False.
+        with_errors: Whether a list of failed tasks has their errors. Without them, a long list is much faster. Default: True.
         """
-        params = {"sessionId": session_id, "before": before, "limit": limit, "status": status, "includeReplaced": include_replaced}
+        params = {
+            "sessionId": session_id,
+            "before": before,
+            "limit": limit,
+            "status": status,
+            "includeReplaced": include_replaced,
+            "withErrors": with_errors,
+        }
         return await self._caller.call("recursive.list", params, api.ListedTask)
 
     async def plan(self, task: Any, *, audience: Optional[str] = None, folder: Optional[str] = None) -> api.TaskPlan:
@@ -2479,7 +2487,14 @@ class StateMethods(Methods):
         params = {"sessionId": session_id, "result": result, "from": from_}
         return await self._caller.call("state.end", params, LiveSession)
 
-    async def get(self, session_id: str, *, from_: Optional[int] = None, task_text: Optional[bool] = None) -> LiveSession:
+    async def get(
+        self,
+        session_id: str,
+        *,
+        from_: Optional[int] = None,
+        task_text: Optional[bool] = None,
+        with_outlay: Optional[bool] = None,
+    ) -> LiveSession:
         """Returns a session, including its trace.
 
         session_id: The session ID.
@@ -2487,16 +2502,19 @@ class StateMethods(Methods):
             0.
         task_text: Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task. Default:
             True.
+        with_outlay: Whether to return the session's outlay. The time that this takes grows with the number of open tasks. Default:
+            False.
         """
-        params = {"sessionId": session_id, "from": from_, "taskText": task_text}
+        params = {"sessionId": session_id, "from": from_, "taskText": task_text, "withOutlay": with_outlay}
         return await self._caller.call("state.get", params, LiveSession)
 
-    async def list(self, *, limit: Optional[int] = None) -> List[api.ListedSession]:
+    async def list(self, *, limit: Optional[int] = None, before: Optional[str] = None) -> List[api.ListedSession]:
         """Lists sessions, newest first.
 
         limit: The maximum number of sessions to return. Default: 20.
+        before: The pagination cursor: the ID of the last session on the previous page.
         """
-        params = {"limit": limit}
+        params = {"limit": limit, "before": before}
         return await self._caller.call("state.list", params, api.ListedSession)
 
     async def resume(
@@ -2508,6 +2526,7 @@ class StateMethods(Methods):
         from_: Optional[int] = None,
         task_budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
         started_until: Optional[str] = None,
+        task_timeout_ms: Optional[int] = None,
     ) -> LiveSession:
         """Continues a session: reopens it if it has ended or was canceled, sets its budget, and resumes its failed and canceled tasks.
         Returns once those tasks are stored, and state.get counts them as they finish. They draw on the session's budget, each within
@@ -2524,6 +2543,7 @@ class StateMethods(Methods):
             one.
         started_until: Resumes only the tasks that started until this time. With the start of the newest task, the call is safe to
             repeat.
+        task_timeout_ms: The timeout for each task's remaining steps, in milliseconds. Defaults to the task's own timeout.
         """
         params = {
             "sessionId": session_id,
@@ -2532,6 +2552,7 @@ class StateMethods(Methods):
             "from": from_,
             "taskBudget": to_wire(task_budget, "BudgetTermsInput"),
             "startedUntil": started_until,
+            "taskTimeoutMs": task_timeout_ms,
         }
         return await self._caller.call("state.resume", params, LiveSession)
 
