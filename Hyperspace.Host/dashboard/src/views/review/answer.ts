@@ -57,7 +57,10 @@ const addFields = (json: string, names: string[]): string => json.replace(/\}\s*
 function readObject(output: string, saved: string, draft: Draft): Edit {
   const typed = new Map(Object.entries(draft.fields ?? {}))
   const known = new Set(listFields(saved).map(field => field.name))
-  const base = addFields(saved, [...typed.keys()].filter(name => !known.has(name)))
+  const base = addFields(
+    saved,
+    [...typed.keys()].filter(name => !known.has(name)),
+  )
   const getValue = (field: Member): string => typed.get(field.name) ?? toValue(field)
   const originals = new Map(listFields(output).map(field => [field.name, toValue(field)]))
   const fields = listFields(base).map(field => ({
