@@ -119,7 +119,7 @@ internal sealed class LessonActions(LessonInfo lesson, LessonStanding standing, 
     private string DescribeOriginal() =>
         standing switch
         {
-            _ when lesson.Rewords is not null => " Its earlier wordings are retired with it.",
+            _ when lesson.Rewords is not null => " Its earlier wordings are retired with it, except one that an admin has restored.",
             { IsAdmin: true, HasSharedOriginal: true } => " The lesson that it corrects returns.",
             _ => "",
         };
