@@ -29,7 +29,7 @@ export const Empty = (props: { title: string; children?: ComponentChildren }) =>
 /** Renders a query's result, its error, or a loading placeholder. */
 export function QueryResult<T>(props: { of: Query<T>; children(data: T): ComponentChildren }) {
   if (props.of.data !== undefined) return <>{props.children(props.of.data)}</>
-  return props.of.error ? <p class="error">{props.of.error}</p> : <div class="waiting" aria-label="Loading" />
+  return props.of.error ? <p class="error">{props.of.error}</p> : <div class="waiting" role="progressbar" aria-label="Loading" />
 }
 
 /** A row of large figures by their titles. A figure that is zero or missing is left out. */

@@ -47,8 +47,10 @@ public sealed class PlanReviewTests : TaskLearningTest
         var peer = isOwnWorker ? Buyer : Member;
         await using var worker = await ServeWithMiddlewareAsync(peer);
         await RunAsync(new RecursiveRun("Go", Plan: CreatePlan("Question 1 about fees.", "Question 2 about fees.")));
+
+        // A restart can come before the task is settled, and the list then has it as open until it resumes.
         await Buyer.RestartAsync();
-        var queue = await Buyer.CallAsync(new ReviewNext());
+        var queue = await Network.PollAsync(() => Buyer.CallAsync(new ReviewNext()), next => next.Run is not null);
 
         await Buyer.CallAsync(new LearningFeedback(queue.Run!.RunId!, false, "Use billing.", "reviewer"));
         await Network.PassAsync(TimeSpan.FromSeconds(30));

@@ -3,6 +3,8 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Tests.Recursive;
 
@@ -74,6 +76,8 @@ public sealed class StoppedPeerTaskTests : MarketTest
         var response = http.PostAsJsonAsync($"agent-protocol/{path}", new { agent_id = "work", input = "a" });
         await Network.UntilAsync(() => !worker.Tasks.IsEmpty);
 
+        // A real stop begins before it closes a connection. The test peer cuts its connections first, as a client that leaves would.
+        Caller.Process.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         await Caller.RestartAsync();
 
         await Network.RunAsync(Task.WhenAny(response));

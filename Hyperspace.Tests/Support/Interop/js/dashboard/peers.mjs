@@ -56,6 +56,8 @@ export class Peer {
   /** Runs a command as a person, in the peer's home. Returns its output, and rejects if it fails. */
   async run(...args) {
     const env = { ...process.env, HOME: this.home, HYPERSPACE_DATA: join(this.home, '.hyperspace'), HYPERSPACE_NETWORK: 'off', HYPERSPACE_APPROVE: '1' }
+    // The C# tests turn skills off, because their peers share the user's home.
+    delete env.HYPERSPACE_SKILLS_HOME
     const running = promisify(execFile)('dotnet', [program, ...args], { cwd: this.home, env, timeout: timeoutMs })
     running.child.stdin.end()
     return (await running).stdout
