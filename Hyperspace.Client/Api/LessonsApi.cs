@@ -19,7 +19,7 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Command">The failed command or tool, for the mode "failure".</param>
 /// <param name="OnBehalfOf">The onBehalfOf of the work whose handler makes this call. The SDKs set it. It limits the lessons to that caller's.</param>
-[Method("learning.recall", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+[Method("learning.recall", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LearningRecall(
     [MaxLength(LessonBounds.MaxSearchTextLength)] string Query,
     string? TaskType = null,
