@@ -28,10 +28,10 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     public DateTimeOffset? SentAt { get; init; }
 
     /// <summary>
-    /// The block number at which this peer first noticed a nonce conflict, or null if there is no conflict. A conflict means that an unknown transaction has
+    /// The block and time at which this peer first noticed a nonce conflict, or null if there is no conflict. A conflict means that an unknown transaction has
     /// used the nonce that was assigned to the requested transaction. This value is not persisted.
     /// </summary>
-    public ulong? NonceConflictSince { get; init; }
+    public (ulong Block, DateTimeOffset At)? NonceConflictSince { get; init; }
 
     /// <summary>The most recent error that occurred while the requested transaction was pending. This value is not persisted.</summary>
     public string? Error { get; init; }
@@ -83,6 +83,7 @@ internal sealed record ChainQuery(ulong ChainId, IReadOnlyList<ChainIntent> InFl
 
 /// <summary>The node's response to a <see cref="ChainQuery"/>. Data that the node did not return is null or absent.</summary>
 /// <param name="Head">The number of the latest block.</param>
+/// <param name="Confirmed">The number of the newest confirmed block, or 0 if no pending transaction's nonce is used.</param>
 /// <param name="LatestCount">The wallet's transaction count (next nonce) at the latest block.</param>
 /// <param name="PendingCount">The wallet's transaction count, including pending transactions.</param>
 /// <param name="Price">The current gas price.</param>
@@ -90,6 +91,7 @@ internal sealed record ChainQuery(ulong ChainId, IReadOnlyList<ChainIntent> InFl
 /// <param name="Estimate">The gas estimate for the next intent.</param>
 internal sealed record ChainQueryResult(
     ulong Head,
+    ulong Confirmed,
     ulong LatestCount,
     ulong PendingCount,
     GasPrice Price,
@@ -100,7 +102,7 @@ internal sealed record ChainQueryResult(
 /// <summary>A transaction that is included in a block.</summary>
 /// <param name="Hash">The transaction hash.</param>
 /// <param name="Receipt">The transaction receipt.</param>
-/// <param name="IsCanonical">Whether the transaction's block is still on the canonical chain.</param>
+/// <param name="IsCanonical">Whether the transaction's block is known to be on the canonical chain.</param>
 internal sealed record MinedTransaction(ReadOnlyMemory<byte> Hash, EvmReceipt Receipt, bool IsCanonical);
 
 /// <summary>The result of estimating gas for an intent.</summary>

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Micropayments.Chain;
 
-/// <summary>The limits on pending chain transactions.</summary>
+/// <summary>The limits on pending chain transactions, and on waiting for a node.</summary>
 internal static class ChainLimits
 {
     /// <summary>The maximum number of queued and in-flight transactions. Each transaction is persisted and tracked until it is final.</summary>
@@ -20,4 +20,10 @@ internal static class ChainLimits
 
     /// <summary>The maximum age of a node's latest block. A node that is out of sync would not show a payer's withdrawal.</summary>
     public static readonly TimeSpan MaxHeadAge = TimeSpan.FromMinutes(10);
+
+    /// <summary>The time for which one request waits out a node's rate limit. Payments that are under way try again later.</summary>
+    public static readonly TimeSpan MaxBusyWait = TimeSpan.FromSeconds(20);
+
+    /// <summary>The time for which a read waits for a server that lags behind the others at the node's URL.</summary>
+    public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(5);
 }

@@ -15,8 +15,11 @@ internal sealed record ChainPollingOptions
     public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
 
     /// <summary>
-    /// The number of blocks for which a nonce conflict must last before the pending transaction is rejected. A conflict means that an unknown transaction
-    /// appears to have used the same nonce.
+    /// The time for which a nonce conflict must last before the pending transaction is rejected. A conflict means that an unknown transaction appears to have
+    /// used the same nonce.
     /// </summary>
-    public ulong NonceConflictBlocks { get; init; } = 64;
+    public TimeSpan NonceConflictTime { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The time after a submission until a reverted estimate rejects it. A lagging server may not have the block on which the call depends.</summary>
+    public TimeSpan RevertDelay { get; init; } = ChainLimits.MaxLag;
 }

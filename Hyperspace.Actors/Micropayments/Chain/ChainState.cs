@@ -135,7 +135,7 @@ internal sealed record ChainState
                 events.Add(poll.Sign(next, nonce, gas));
                 send.Add(next.Id);
             }
-            else if (estimate.Revert is not null && !HasInFlight(chain.ChainId))
+            else if (estimate.Revert is not null && !HasInFlight(chain.ChainId) && now - next.TransactionRequest.At >= times.RevertDelay)
             {
                 // Reject only if nothing is in flight. Otherwise the call may succeed after the earlier transactions are mined.
                 events.Add(new ChainEvents.Rejected(next.Id, estimate.Revert, now));

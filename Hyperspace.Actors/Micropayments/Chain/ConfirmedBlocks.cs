@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Evm;
 
@@ -10,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Chain;
 internal sealed record EvmBlock(ulong Number, ulong Time, string Hash);
 
 /// <summary>
-/// Reads a chain at the newest block that has the required confirmations. Methods throw <see cref="IOException"/> if the node lags, or if a second node is
-/// configured and disagrees. This type is thread-safe.
+/// Reads a chain at the newest block that has the required confirmations. Methods throw <see cref="IOException"/> if the node keeps lagging, or if a second
+/// node is configured and disagrees. This type is thread-safe.
 /// </summary>
 /// <param name="chain">The chain's configuration.</param>
 /// <param name="node">The chain's node.</param>
@@ -19,6 +20,7 @@ internal sealed record EvmBlock(ulong Number, ulong Time, string Hash);
 /// <param name="time">The time provider.</param>
 internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNode? second, TimeProvider time)
 {
+    private readonly ulong _confirmationSeconds = GetConfirmationSeconds(chain);
     private readonly Lock _gate = new();
     private EvmBlock? _newest;
     private DateTimeOffset _newestAt;
@@ -28,25 +30,25 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     {
         var known = GetKnown();
         var head = await GetHeadAsync(node, "node", known, cancellationToken);
-        var height = head.Number;
-        if (second is not null)
+        if (second is not null && await GetHeadAsync(second, "second node", known, cancellationToken) is var other && other.Number < head.Number)
         {
-            var secondHead = await GetHeadAsync(second, "second node", known, cancellationToken);
-            height = Math.Min(height, secondHead.Number);
+            head = await GetBlockAsync(other.Number, cancellationToken);
         }
 
         // The servers behind one URL often differ by a block or two, so a head that is slightly lower than before is not an error.
-        var confirmedHeight = height - Math.Min(height, (ulong)chain.Confirmations);
-        var number = Math.Max(confirmedHeight, known?.Number ?? 0);
-        var block = head;
-        if (number != head.Number)
+        var number = head.Number - Math.Min(head.Number, (ulong)chain.Confirmations);
+        var block = known;
+        if (block is null || number > block.Number)
         {
-            block = number == known?.Number ? known : await GetBlockAsync(node, RpcValue.Format(number), cancellationToken);
+            var deepEnough = number == head.Number ? head : await GetBlockAsync(number, cancellationToken);
+            var oldEnough = head.Time - Math.Min(head.Time, _confirmationSeconds);
+            block =
+                _confirmationSeconds == 0 ? deepEnough : await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), oldEnough, known, deepEnough);
         }
 
-        if (second is not null && block != known && block != await GetBlockAsync(second, RpcValue.Format(number), cancellationToken))
+        if (second is not null && block != known && block != await GetBlockAsync(second, block.Number, cancellationToken))
         {
-            throw Disagreement(number);
+            throw Disagreement(block.Number);
         }
 
         lock (_gate)
@@ -65,15 +67,43 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     public async Task<byte[]> CallAsync(EvmBlock block, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         object[] arguments = [new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, RpcValue.Format(block.Number)];
-        var result = RpcValue.ReadData(await node.InvokeAsync("eth_call", cancellationToken, arguments));
-        var other = second is null ? result : RpcValue.ReadData(await second.InvokeAsync("eth_call", cancellationToken, arguments));
-        if (!result.AsSpan().SequenceEqual(other))
+        var result = await ReadAsync(node);
+        var other = second is null ? result : await ReadAsync(second);
+        return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
+
+        async Task<byte[]> ReadAsync(IEvmNode source) =>
+            RpcValue.ReadData(await NodeRetries.WhileBehindAsync(() => source.InvokeAsync("eth_call", cancellationToken, arguments), cancellationToken));
+    }
+
+    /// <summary>
+    /// Returns the receipt of a transaction with its block, or null unless the node shows it in the chain that ends at a confirmed block. A server can still
+    /// return the receipt of a block that a reorganization has removed.
+    /// </summary>
+    public async Task<(JsonElement Receipt, EvmBlock Block)?> FindReceiptAsync(string hash, EvmBlock confirmed, CancellationToken cancellationToken)
+    {
+        var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, hash);
+        if (receipt.ValueKind == JsonValueKind.Null || RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")) is var number && number > confirmed.Number)
         {
-            throw Disagreement(block.Number);
+            return null;
         }
 
-        return result;
+        var block = await GetBlockAsync(number, cancellationToken);
+        return block.Hash == Hex.Encode(RpcValue.ReadData(receipt.ReadMember("blockHash"))) ? (receipt, block) : null;
     }
+
+    /// <summary>Returns the number of the first block with a timestamp, or of one shortly before. The timestamp is in Unix seconds.</summary>
+    public async Task<ulong> FindFirstAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
+        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), Math.Max(timestamp, 1) - 1, null, confirmed)).Number;
+
+    /// <summary>Returns the number of the last confirmed block before a timestamp, or of one shortly after. The timestamp is in Unix seconds.</summary>
+    public async Task<ulong> FindLastAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
+        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), timestamp, null, confirmed)).Number;
+
+    // Fewer confirmations shorten the time. More do not lengthen it, because a node keeps the state of only its latest blocks.
+    private static ulong GetConfirmationSeconds(ChainOptions chain) =>
+        KnownChains.Find(chain.ChainId) is { } known
+            ? (ulong)(known.ConfirmationTime.TotalSeconds * Math.Min(chain.Confirmations, known.Confirmations) / known.Confirmations)
+            : 0;
 
     // The height expires, because one false response would otherwise block all claims until a restart. By then, a lagging node fails the check of its age.
     private EvmBlock? GetKnown()
@@ -91,14 +121,7 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
     private async Task<EvmBlock> GetHeadAsync(IEvmNode source, string name, EvmBlock? known, CancellationToken cancellationToken)
     {
-        var head = await GetBlockAsync(source, "latest", cancellationToken);
-        if (head.Number < known?.Number)
-        {
-            throw new IOException(
-                $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: it is at block {head.Number}, but block {known.Number} was already read. "
-                    + "Wait for it to catch up, or change the RPC URL."
-            );
-        }
+        var head = await NodeRetries.WhileBehindAsync(ReadAsync, cancellationToken);
 
         // A chain without confirmations is a development chain, which mines blocks only on demand.
         var age = time.GetUtcNow().ToUnixTimeSeconds() - (double)head.Time;
@@ -111,13 +134,32 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
         }
 
         return head;
+
+        async Task<EvmBlock> ReadAsync()
+        {
+            var latest = await ReadBlockAsync(source, "latest", cancellationToken);
+            if (latest.Number < known?.Number)
+            {
+                throw new NodeBehindException(
+                    $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: it is at block {latest.Number}, but block {known.Number} was already read. "
+                        + "Wait for it to catch up, or change the RPC URL."
+                );
+            }
+
+            return latest;
+        }
     }
 
-    private async Task<EvmBlock> GetBlockAsync(IEvmNode source, string tag, CancellationToken cancellationToken)
+    private Task<EvmBlock> GetBlockAsync(ulong number, CancellationToken cancellationToken) => GetBlockAsync(node, number, cancellationToken);
+
+    private Task<EvmBlock> GetBlockAsync(IEvmNode source, ulong number, CancellationToken cancellationToken) =>
+        NodeRetries.WhileBehindAsync(() => ReadBlockAsync(source, RpcValue.Format(number), cancellationToken), cancellationToken);
+
+    private async Task<EvmBlock> ReadBlockAsync(IEvmNode source, string tag, CancellationToken cancellationToken)
     {
         var block = await source.InvokeAsync("eth_getBlockByNumber", cancellationToken, tag, false);
         if (
-            block.ValueKind == System.Text.Json.JsonValueKind.Object
+            block.ValueKind == JsonValueKind.Object
             && block.TryGetProperty("number", out var number)
             && block.TryGetProperty("timestamp", out var timestamp)
             && block.TryGetProperty("hash", out var hash)
@@ -127,7 +169,7 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
             return new EvmBlock(RpcValue.ReadUInt64(number), RpcValue.ReadUInt64(timestamp), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)));
         }
 
-        throw new IOException($"The node for chain {chain.ChainId} ({chain.Name}) did not return block {tag}. It may be behind.");
+        throw new NodeBehindException($"The node for chain {chain.ChainId} ({chain.Name}) did not return block {tag}. It may be behind.");
     }
 
     private IOException Disagreement(ulong number) =>

@@ -8,6 +8,12 @@ internal static class GasFunds
 {
     private const string Shortage = "The wallet has too little ETH for gas";
 
+    // The call data of a deposit, which is the largest of the usual transactions, and a transaction's other fields.
+    private const int UsualDataBytes = 1024;
+    private const int EnvelopeBytes = 64;
+
+    private static readonly byte[] GasPriceOracle = Hex.Parse("0x420000000000000000000000000000000000000f");
+
     private static readonly byte[][] AuthorizationSelectors =
     [
         Abi.GetSelector(TokenCalls.AuthorizedTransferSignature),
@@ -24,13 +30,30 @@ internal static class GasFunds
     /// <summary>Returns the highest fee per gas that a new transaction would offer, in wei.</summary>
     public static BigInteger GetMaxFee(GasPrice price) => (2 * price.BaseFee) + price.PriorityFee;
 
-    /// <summary>Returns a message with the remedy if the wallet cannot pay for the estimated gas, or null if it can.</summary>
+    /// <summary>Returns a message with the remedy if the wallet cannot pay for the estimated gas and the L1 data fee, or null if it can.</summary>
     /// <exception cref="IOException">The node could not be queried.</exception>
-    public static async Task<string?> CheckAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ulong chainId, ulong gas, GasPrice price, CancellationToken stop)
+    public static async Task<string?> CheckAsync(
+        IEvmNode node,
+        ReadOnlyMemory<byte> wallet,
+        ulong chainId,
+        ulong gas,
+        GasPrice price,
+        CancellationToken stop,
+        int dataBytes = UsualDataBytes
+    )
     {
         var balance = RpcValue.ReadQuantity(await node.InvokeAsync("eth_getBalance", stop, Hex.Encode(wallet.Span), "latest"));
         var gasLimit = (BigInteger)gas + (gas / 4);
-        return balance < gasLimit * GetMaxFee(price) ? Describe(wallet.Span, chainId) : null;
+        var rest = balance - (gasLimit * GetMaxFee(price));
+        return rest < 0 || rest < await GetL1FeeAsync(node, dataBytes, stop) ? Describe(wallet.Span, chainId) : null;
+    }
+
+    /// <summary>Returns an upper bound of a transaction's L1 data fee in wei, or zero if the chain lacks the OP Stack's gas price oracle.</summary>
+    /// <exception cref="IOException">The node could not be queried.</exception>
+    public static async Task<BigInteger> GetL1FeeAsync(IEvmNode node, int dataBytes, CancellationToken stop)
+    {
+        var fee = await node.TryCallAsync(GasPriceOracle, Abi.EncodeCall("getL1FeeUpperBound(uint256)", (ulong)(dataBytes + EnvelopeBytes)), stop);
+        return fee.Length == Keccak256.Size ? new AbiWords(fee).UInt256(0) : 0;
     }
 
     /// <summary>Returns the message for a wallet that cannot pay for gas.</summary>

@@ -1,17 +1,20 @@
 using System.Numerics;
 using System.Text.Json;
-using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// The operations that this peer uses on a chain's RPC node. Methods throw <see cref="IOException"/> if the node is unreachable or its response is invalid. The
-/// exception message never contains any part of the node's URL. Methods throw <see cref="EvmRpcException"/> if the node returns an error.
+/// exception message never contains any part of the node's URL. Methods throw <see cref="EvmRpcException"/> if the node returns an error,
+/// and <see cref="NodeBusyException"/> if its rate limit outlasts <see cref="ChainLimits.MaxBusyWait"/>.
 /// </summary>
 internal interface IEvmNode
 {
     /// <summary>Reads the chain at confirmed blocks.</summary>
     ConfirmedBlocks Confirmed { get; }
+
+    /// <summary>Searches the chain's logs.</summary>
+    LogReader Logs { get; }
 
     /// <summary>Calls any JSON-RPC method and returns the <c>result</c> of the response.</summary>
     Task<JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments);
@@ -44,31 +47,6 @@ internal interface IEvmNode
 /// <summary>Extension methods for <see cref="IEvmNode"/>.</summary>
 internal static class EvmNodeExtensions
 {
-    /// <summary>The number of blocks in one log query. Public nodes limit the range.</summary>
-    public const ulong LogBlocks = 500;
-
-    /// <summary>Returns the block and transaction hash (<c>0x…</c>) of a contract's matching logs in the <see cref="LogBlocks"/> up to a block.</summary>
-    public static async Task<List<(ulong Block, string Hash)>> GetLogsAsync(
-        this IEvmNode node,
-        ReadOnlyMemory<byte> contract,
-        ulong last,
-        object?[] topics,
-        CancellationToken cancellationToken = default
-    )
-    {
-        var filter = new
-        {
-            address = Hex.Encode(contract.Span),
-            fromBlock = RpcValue.Format(last - Math.Min(last, LogBlocks - 1)),
-            toBlock = RpcValue.Format(last),
-            topics,
-        };
-        var logs = (await node.InvokeAsync("eth_getLogs", cancellationToken, filter)).ReadItems();
-        return logs.ConvertAll(log =>
-            (RpcValue.ReadUInt64(log.ReadMember("blockNumber")), Hex.Encode(RpcValue.ReadData(log.ReadMember("transactionHash"), Keccak256.Size)))
-        );
-    }
-
     /// <summary>Calls a contract at the latest block. The return data is empty if the address has no contract or the contract reverts the call.</summary>
     public static async Task<byte[]> TryCallAsync(this IEvmNode node, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
@@ -102,7 +80,14 @@ internal sealed record EvmReceipt(
     ulong GasUsed,
     BigInteger EffectiveGasPrice,
     ReadOnlyMemory<byte>? Contract
-);
+)
+{
+    /// <summary>The fee for publishing the transaction on Ethereum, in wei. OP Stack chains such as Base charge it in addition to gas.</summary>
+    public BigInteger L1Fee { get; init; }
+
+    /// <summary>The total that the sender paid, in wei.</summary>
+    public BigInteger FeeWei => (GasUsed * EffectiveGasPrice) + L1Fee;
+}
 
 /// <summary>The exception that is thrown when a node returns a JSON-RPC error.</summary>
 /// <param name="code">The JSON-RPC error code.</param>

@@ -15,6 +15,9 @@ public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, i
     /// <summary>The x402 facilitator that the wallet commands select, or null for none. A peer uses only the facilitator in its configuration.</summary>
     public Uri? FacilitatorUrl { get; init; }
 
+    /// <summary>The time that the default confirmations must span, however short the chain's blocks are.</summary>
+    public TimeSpan ConfirmationTime { get; init; }
+
     /// <summary>Whether the chain's tokens have no value, or null if that is unknown.</summary>
     public bool? IsTestnet { get; init; }
 }
@@ -29,6 +32,7 @@ public static class KnownChains
     public static KnownChain Base { get; } =
         new("base", ChainId: 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"), Confirmations: 5)
         {
+            ConfirmationTime = TimeSpan.FromSeconds(10),
             RpcUrl = PublicUrl("https://mainnet.base.org"),
             FacilitatorUrl = PublicUrl("https://x402.dexter.cash"),
             IsTestnet = false,
@@ -38,6 +42,7 @@ public static class KnownChains
     public static KnownChain BaseSepolia { get; } =
         new("base-sepolia", ChainId: 84532, Usdc("0x036CbD53842c5426634e7929541eC2318f3dCF7e", "USDC"), Confirmations: 5)
         {
+            ConfirmationTime = TimeSpan.FromSeconds(10),
             RpcUrl = PublicUrl("https://sepolia.base.org"),
             FacilitatorUrl = PublicUrl("https://x402.org/facilitator"),
             IsTestnet = true,
@@ -50,6 +55,7 @@ public static class KnownChains
         BaseSepolia,
         new("arbitrum", ChainId: 42161, Usdc("0xaf88d065e77c8cC2239327C5EDb3A432268e5831", "USD Coin"), Confirmations: 20)
         {
+            ConfirmationTime = TimeSpan.FromSeconds(5),
             RpcUrl = PublicUrl("https://arb1.arbitrum.io/rpc"),
             IsTestnet = false,
         },

@@ -35,10 +35,10 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
 
         if (result.LatestCount > newest.Nonce && IsFromWallet(newest))
         {
-            // The node may be inconsistent, or the chain may reorganize. Trust a nonce conflict only after it lasts for many consecutive blocks.
-            var since = Math.Min(intent.NonceConflictSince ?? result.Head, result.Head);
-            var updated = intent with { NonceConflictSince = since };
-            if (result.Head - since < times.NonceConflictBlocks + (ulong)chain.Confirmations)
+            // The node may be inconsistent, or the chain may reorganize. Trust a nonce conflict only after it has lasted and is confirmed.
+            var since = intent.NonceConflictSince ?? (Block: result.Head, At: now);
+            var updated = intent with { NonceConflictSince = (Math.Min(since.Block, result.Head), since.At) };
+            if (now - since.At < times.NonceConflictTime || result.Confirmed < since.Block)
             {
                 return (null, false, updated);
             }
@@ -98,8 +98,7 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
         return new ChainEvents.Signed(intent.Id, wallet.Address, nonce, maxFee, priority, gasLimit, signed.Raw, signed.Hash, now);
     }
 
-    private bool IsConfirmed(MinedTransaction mined) =>
-        mined.IsCanonical && result.Head >= mined.Receipt.BlockNumber && result.Head - mined.Receipt.BlockNumber >= (ulong)chain.Confirmations;
+    private bool IsConfirmed(MinedTransaction mined) => mined.IsCanonical && mined.Receipt.BlockNumber <= result.Confirmed;
 
     private ChainEvents.Executed CreateExecuted(ChainIntent intent, MinedTransaction mined) =>
         new(
@@ -109,7 +108,7 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
             mined.Receipt.BlockNumber,
             mined.Receipt.BlockHash,
             mined.Receipt.GasUsed,
-            mined.Receipt.GasUsed * mined.Receipt.EffectiveGasPrice,
+            mined.Receipt.FeeWei,
             now
         );
 

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 
@@ -93,8 +92,7 @@ internal sealed partial class BatchEscrow
         var id = Hex.Encode(ChannelIds.Compute(terms));
         try
         {
-            var logs = await GetOperationLogsAsync();
-            return logs.LastOrDefault().Hash;
+            return (await FindLogAsync())?.Transaction;
         }
         catch (IOException)
         {
@@ -102,44 +100,30 @@ internal sealed partial class BatchEscrow
             return null;
         }
 
-        async Task<List<(ulong Block, string Hash)>> GetOperationLogsAsync()
-        {
-            switch (operation)
+        async Task<EvmLog?> FindLogAsync() =>
+            operation switch
             {
-                case BatchOperation.Deposit deposit:
-                    return await GetLogsAsync(Chain.Token.Address, "AuthorizationUsed(address,bytes32)", ToTopic(terms.Payer), Hex.Encode(deposit.Nonce));
-                case BatchOperation.StartWithdrawal:
-                    return await GetLogsAsync(Address, "WithdrawInitiated(bytes32,uint128,uint40)", id);
-                case BatchOperation.FinishWithdrawal:
-                    return await GetLogsAsync(Address, "WithdrawFinalized(bytes32,address,uint128)", id);
-                case BatchOperation.Payout payout:
-                    var paid = await GetPayoutAsync();
-                    if (paid.Count == 0 && payout.Refunds)
-                    {
-                        return await GetLogsAsync(Address, "Refunded(bytes32,address,uint128)", id);
-                    }
+                BatchOperation.Deposit deposit => await FindAsync(AuthorizationLogs.Used(Chain.Token.Address, terms.Payer.Memory, deposit.Nonce)),
+                BatchOperation.StartWithdrawal => await FindAsync(new(Address, LogFilter.Event("WithdrawInitiated(bytes32,uint128,uint40)"), id)),
+                BatchOperation.FinishWithdrawal => await FindAsync(new(Address, LogFilter.Event("WithdrawFinalized(bytes32,address,uint128)"), id)),
+                BatchOperation.Payout { Refunds: true } => await FindPayoutAsync()
+                    ?? await FindAsync(new(Address, LogFilter.Event("Refunded(bytes32,address,uint128)"), id)),
+                _ => await FindPayoutAsync(),
+            };
 
-                    return paid;
-                default:
-                    return [];
-            }
-        }
-
-        async Task<List<(ulong Block, string Hash)>> GetPayoutAsync()
+        async Task<EvmLog?> FindPayoutAsync()
         {
             var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
-            if (await GetLogsAsync(Address, "Claimed(bytes32,address,uint128,uint128)", [ids]) is not [.., var claimed])
+            if (await FindAsync(new(Address, [LogFilter.Event("Claimed(bytes32,address,uint128,uint128)"), ids])) is not { } claimed)
             {
-                return [];
+                return null;
             }
 
-            var settled = await GetLogsAsync(Address, "Settled(address,address,address,uint128)", ToTopic(terms.Receiver), ToTopic(terms.Token));
-            return [.. settled.Where(log => log.Block >= claimed.Block).Take(1)];
+            var settled = LogFilter.Event("Settled(address,address,address,uint128)");
+            var filter = new LogFilter(Address, settled, LogFilter.Address(terms.Receiver.Memory), LogFilter.Address(terms.Token.Memory));
+            return await _node.Logs.SearchForwardAsync(filter, claimed.Block, block.Number).FirstOrDefaultAsync();
         }
 
-        Task<List<(ulong Block, string Hash)>> GetLogsAsync(ReadOnlyMemory<byte> contract, string signature, params object[] topics) =>
-            _node.GetLogsAsync(contract, block.Number, [Hex.Encode(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(signature))), .. topics]);
-
-        static string ToTopic(ByteString address) => Hex.Encode(AbiValue.Fixed(address.Span).Encoded);
+        Task<EvmLog?> FindAsync(LogFilter filter) => _node.Logs.FindRecentAsync(filter, block.Number);
     }
 }

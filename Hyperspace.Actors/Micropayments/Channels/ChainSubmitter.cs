@@ -16,8 +16,10 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the status of an intent, or null if the intent is unknown or the chain actor did not respond.</summary>
-    public async Task<ChainIntentStatus?> GetStatusAsync(string intentId) =>
-        (await AskAsync(new ChainCommands.Get(intentId)).ConfigureAwait(false)).Value?.Status;
+    public async Task<ChainIntentStatus?> GetStatusAsync(string intentId) => (await FindAsync(intentId).ConfigureAwait(false))?.Status;
+
+    /// <summary>Returns an intent, or null if the intent is unknown or the chain actor did not respond.</summary>
+    public async Task<ChainIntentView?> FindAsync(string intentId) => (await AskAsync(new ChainCommands.Get(intentId)).ConfigureAwait(false)).Value;
 
     /// <summary>Queues a transaction at most once per intent ID, and returns whether it is queued.</summary>
     public async Task<bool> QueueAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data) =>

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// Selects the escrow and the amount of a deposit, without signing anything. Refuses with PAYMENT_OVER_DEPOSIT if funds or the total limit are
-/// insufficient, CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE if the chain cannot be queried.
+/// insufficient, CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE or RATE_LIMITED if the chain cannot be queried.
 /// </summary>
 internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChains? chains, IEvmNodes? nodes, IReadOnlyActorRegistry registry)
 {
@@ -145,7 +145,7 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
             return Escrows.NotConfigured(terms).Refusal!;
         }
 
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payer.Time);
+        using var deadline = new CancellationTokenSource(ChainLimits.MaxBusyWait, payer.Time);
         try
         {
             var balance = (ulong)BigInteger.Min(await chain.GetTokenBalanceAsync(Wallet, deadline.Token).ConfigureAwait(false), Amount.MaxMicroUnits);
@@ -165,7 +165,8 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             var reason = e is IOException ? e.Message : "The request timed out.";
-            return new Refusal(ErrorCodes.PeerUnreachable, $"Could not read the wallet's balance. Nothing was deposited. Try again. {reason}");
+            var code = e is NodeBusyException ? ErrorCodes.RateLimited : ErrorCodes.PeerUnreachable;
+            return new Refusal(code, $"Could not read the wallet's balance. Nothing was deposited. Try again. {reason}");
         }
     }
 

@@ -59,11 +59,12 @@ public static class EscrowDeployment
 
             var gas = await node.EstimateGasAsync(wallet, DeployerAddress, CallData, cancellationToken);
             var price = await node.GetGasPriceAsync(cancellationToken);
-            return await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, price, cancellationToken) is null
-                ? new DeploymentPlan(Exists: false, gas * (price.BaseFee + price.PriorityFee))
+            var l1Fee = await GasFunds.GetL1FeeAsync(node, CallData.Length, cancellationToken);
+            return await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, price, cancellationToken, CallData.Length) is null
+                ? new DeploymentPlan(Exists: false, (gas * (price.BaseFee + price.PriorityFee)) + l1Fee)
                 : Refuse(
                     ErrorCodes.Conflict,
-                    $"The wallet has too little ETH to deploy the escrow. Send {FormatEther(2 * GasFunds.GetMaxFee(price) * gas)} to "
+                    $"The wallet has too little ETH to deploy the escrow. Send {FormatEther(2 * ((GasFunds.GetMaxFee(price) * gas) + l1Fee))} to "
                         + $"{Hex.Checksummed(wallet.Span)} on chain {chain.ChainId} ({chain.Name}), then try again."
                 );
         }

@@ -129,9 +129,9 @@ internal sealed class PayerDeposits(PayerMachine machine)
         var obstacle = result is CreditReport report ? report.Obstacle : result as Refusal;
         if (obstacle is not null && (result is CreditReport || State.Funded))
         {
-            // Funds can arrive at any moment. Other obstacles last longer, and an unreachable node delays the payment that checks.
-            _nextCheck =
-                machine.Clock + (obstacle.Code == ErrorCodes.PaymentOverDeposit ? ChannelLimits.BalanceCheckInterval : ChannelLimits.OfferCheckInterval);
+            // Funds can arrive and a rate limit can end at any moment. Other obstacles last longer, and an unreachable node delays the payment that checks.
+            var isBrief = obstacle.Code is ErrorCodes.PaymentOverDeposit or ErrorCodes.RateLimited;
+            _nextCheck = machine.Clock + (isBrief ? ChannelLimits.BalanceCheckInterval : ChannelLimits.OfferCheckInterval);
             if (_loggedObstacle != obstacle.Message)
             {
                 _loggedObstacle = obstacle.Message;

@@ -125,11 +125,11 @@ internal sealed class PayerServices(
         }
     }
 
-    // Both escrows index events by channel ID.
+    // Both escrows index events by channel ID. The payee's node may be ahead of this peer's, so the search includes unconfirmed blocks.
     private static async Task<string?> FindTransactionAsync(IEvmNode node, ChannelTerms terms)
     {
-        var block = (await node.Confirmed.GetAsync(CancellationToken.None)).Number;
-        return (await node.GetLogsAsync(terms.Escrow.Memory, block, [null, Hex.Encode(ChannelIds.Compute(terms))])).LastOrDefault().Hash;
+        var filter = new LogFilter(terms.Escrow.Memory, null, Hex.Encode(ChannelIds.Compute(terms)));
+        return (await node.Logs.FindRecentAsync(filter, await node.GetBlockNumberAsync(CancellationToken.None)))?.Transaction;
     }
 
     private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(ChannelTerms terms)

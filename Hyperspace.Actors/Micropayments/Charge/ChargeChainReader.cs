@@ -1,7 +1,7 @@
-using System.Text.Json;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
@@ -11,18 +11,15 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <param name="micro">The amount to transfer.</param>
 internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization authorization, ulong micro)
 {
-    // Public nodes limit the block range of a log query.
-    private const ulong BlocksPerQuery = 1000;
     private const int WordBytes = 32;
-    private static readonly string TransferEvent = Hex.Encode(Keccak256.Hash("Transfer(address,address,uint256)"u8));
-    private static readonly string UsedEvent = Hex.Encode(Keccak256.Hash("AuthorizationUsed(address,bytes32)"u8));
+
+    // A lagging server silently omits its missing blocks from a log query, so a search that found nothing is repeated for the latest blocks.
+    private const int Repeats = 3;
+    private const ulong RepeatedSeconds = 60;
+
     private readonly (string To, string Data) _call = ChargeTransactionBuilder.CreateCall(authorization, micro);
 
     private bool IsEip3009 => authorization.Settler is null;
-
-    private string[] TransferTopics => [TransferEvent, ToTopic(authorization.From), ToTopic(authorization.To)];
-
-    private string[] UsedTopics => [UsedEvent, ToTopic(authorization.From), authorization.Nonce];
 
     /// <summary>Simulates the settlement. Returns its gas, or the reason why it would fail.</summary>
     public async Task<(ulong Gas, string? Revert)> SimulateAsync(CancellationToken cancellationToken = default)
@@ -66,119 +63,78 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
         return !(new AbiWords(word).UInt256(0) >> bit).IsEven;
     }
 
-    /// <summary>Returns the hash of the transaction that made the payment, or null if there is none.</summary>
+    /// <summary>Returns the hash of the transaction that made the payment, or null if the used nonce paid nothing for this sale.</summary>
     /// <param name="reported">The hash that the facilitator reported, if any. It avoids a search of the logs.</param>
     /// <param name="since">The earliest block time to accept, in Unix seconds. A transaction before this time belongs to another sale.</param>
     /// <param name="confirmed">The newest block to search.</param>
     public async Task<string?> FindTransactionAsync(string? reported, ulong since, EvmBlock confirmed)
     {
-        if (reported is not null && await GetReceiptAsync(reported) is { ValueKind: JsonValueKind.Object } receipt && await PaysAsync(receipt, since))
+        if (reported is not null && await PaysAsync(reported, since, confirmed) == true)
         {
             return reported;
         }
 
-        var end = confirmed.Number + 1;
-        while (end > 0)
+        var first = await node.Confirmed.FindFirstAsync(since, confirmed, default);
+        var last = await node.Confirmed.FindLastAsync(Math.Min(authorization.ValidBefore, confirmed.Time) + 1, confirmed, default);
+        for (var search = 0; search <= Repeats && first <= last; search++)
         {
-            var first = end - Math.Min(end, BlocksPerQuery);
-            var time = await GetTimeAsync(first);
-            var candidates = time > authorization.ValidBefore ? [] : await GetCandidatesAsync(first, end - 1);
-            foreach (var hash in candidates)
+            if (search > 0)
             {
-                if (await IsSettlementAsync(hash) && await PaysAsync(await GetReceiptAsync(hash), since))
-                {
-                    return hash;
-                }
+                await Task.Delay(ChainLimits.MaxLag / Repeats, RealTime.Clock);
             }
 
-            if (time < since)
+            if (await FindUseAsync(first, last) is { } hash)
             {
-                break;
+                var pays = await PaysAsync(hash, since, confirmed)
+                    ?? throw new IOException($"The node has no receipt for transaction {hash}. It may be behind.");
+                return pays ? hash : null;
             }
 
-            end = first;
+            first = Math.Max(first, await node.Confirmed.FindFirstAsync(confirmed.Time - Math.Min(confirmed.Time, RepeatedSeconds), confirmed, default));
         }
 
         return null;
     }
 
-    private async Task<List<string>> GetCandidatesAsync(ulong first, ulong last)
+    /// <summary>Returns the hash of the transaction that used the nonce, or null if the logs of a range of blocks do not show one.</summary>
+    private async Task<string?> FindUseAsync(ulong first, ulong last)
     {
-        var filter = new
+        var (token, from) = (Hex.Parse(authorization.Token), Hex.Parse(authorization.From));
+        if (IsEip3009)
         {
-            address = authorization.Token,
-            fromBlock = RpcValue.Format(first),
-            toBlock = RpcValue.Format(last),
-            topics = IsEip3009 ? UsedTopics : TransferTopics,
-        };
-        var logs = GetItems(await node.InvokeAsync("eth_getLogs", default, filter));
-        var relevant = logs.Where(log => IsEip3009 || IsTransfer(log));
-        return [.. relevant.Select(log => GetHex(log, "transactionHash")).Distinct().Reverse()];
+            var used = AuthorizationLogs.Used(token, from, Hex.Parse(authorization.Nonce));
+            return (await node.Logs.SearchBackwardAsync(used, first, last).FirstOrDefaultAsync())?.Transaction;
+        }
+
+        var amount = Hex.Encode(AbiValue.Number(micro).Encoded);
+        await foreach (var log in node.Logs.SearchBackwardAsync(AuthorizationLogs.Transfers(token, from, Hex.Parse(authorization.To)), first, last))
+        {
+            if (log.Data == amount && await IsSettlementAsync(log.Transaction))
+            {
+                return log.Transaction;
+            }
+        }
+
+        return null;
     }
 
     // Permit2 logs no nonce, so the call data identifies the payment. A facilitator may append an attribution tag.
     private async Task<bool> IsSettlementAsync(string hash)
     {
-        if (IsEip3009)
-        {
-            return true;
-        }
-
         var transaction = await node.InvokeAsync("eth_getTransactionByHash", default, hash);
-        var hasCallData = GetHex(transaction, "input").StartsWith(_call.Data, StringComparison.Ordinal);
-        return hasCallData && _call.To.Equals(GetMember(transaction, "to").ToString(), StringComparison.OrdinalIgnoreCase);
+        var hasCallData = Hex.Encode(RpcValue.ReadData(transaction.ReadMember("input"))).StartsWith(_call.Data, StringComparison.Ordinal);
+        return hasCallData && _call.To.Equals(transaction.ReadMember("to").ToString(), StringComparison.OrdinalIgnoreCase);
     }
 
-    // An EIP-3009 token logs the transfer directly after the nonce, so one transfer cannot count for several authorizations.
-    private async Task<bool> PaysAsync(JsonElement receipt, ulong since)
+    /// <summary>Returns whether a transaction made the payment, or null if the node does not show it as confirmed.</summary>
+    private async Task<bool?> PaysAsync(string hash, ulong since, EvmBlock confirmed)
     {
-        var logs = GetItems(GetMember(receipt, "logs"));
-        var candidates = IsEip3009 ? logs.SkipWhile(log => !IsEvent(log, UsedTopics)).Skip(1).Take(1) : logs;
-        if (!candidates.Any(IsTransfer))
+        if (await node.Confirmed.FindReceiptAsync(hash, confirmed, default) is not var (receipt, block))
         {
-            return false;
+            return null;
         }
 
-        var block = RpcValue.ReadUInt64(GetMember(receipt, "blockNumber"));
-        return await GetTimeAsync(block) >= since;
-    }
-
-    private bool IsTransfer(JsonElement log) => IsEvent(log, TransferTopics) && GetHex(log, "data") == Hex.Encode(AbiValue.Number(micro).Encoded);
-
-    private bool IsEvent(JsonElement log, string[] topics) =>
-        GetHex(log, "address") == authorization.Token
-        && GetItems(GetMember(log, "topics")).Select(topic => Hex.Encode(RpcValue.ReadData(topic))).SequenceEqual(topics);
-
-    private Task<JsonElement> GetReceiptAsync(string hash) => node.InvokeAsync("eth_getTransactionReceipt", default, hash);
-
-    private async Task<ulong> GetTimeAsync(ulong number)
-    {
-        const bool IncludesTransactions = false;
-        var block = await node.InvokeAsync("eth_getBlockByNumber", default, RpcValue.Format(number), IncludesTransactions);
-        return RpcValue.ReadUInt64(GetMember(block, "timestamp"));
-    }
-
-    private static string ToTopic(string address) => Hex.Encode(AbiValue.Fixed(Hex.Parse(address)).Encoded);
-
-    private static string GetHex(JsonElement json, string name) => Hex.Encode(RpcValue.ReadData(GetMember(json, name)));
-
-    private static JsonElement GetMember(JsonElement json, string name)
-    {
-        if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member))
-        {
-            return member;
-        }
-
-        throw new IOException($"The node's response has no '{name}'. The node may be behind.");
-    }
-
-    private static List<JsonElement> GetItems(JsonElement json)
-    {
-        if (json.ValueKind != JsonValueKind.Array)
-        {
-            throw new IOException("The node returned invalid logs.");
-        }
-
-        return [.. json.EnumerateArray()];
+        var payment = new LoggedTransfer(authorization.From, authorization.To, micro, IsEip3009 ? authorization.Nonce : null);
+        return block.Time >= since && AuthorizationLogs.ReadTransfers(receipt, Hex.Parse(authorization.Token)).Contains(payment);
     }
 }

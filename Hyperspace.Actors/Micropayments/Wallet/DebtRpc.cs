@@ -81,23 +81,23 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
             return new DebtNoticeReply();
         }
 
-        var logs = new TransferLogs(node, token.Address);
-        var block = await node.Confirmed.GetAsync(cancellationToken);
+        var logs = new TransferLogs(node, token.Address, await node.Confirmed.GetAsync(cancellationToken));
         var nonce = TransferNonces.ForDebt(debtor, creditor: identity.PeerId.ToString(), notice.TransferId);
 
         // A relay could add its own tiny transfer with the same nonce to the transaction.
-        var executed = (await logs.ReadAsync(notice.TransactionHash.ToByteArray(), nonce, quoted.Address.Memory, cancellationToken)).MaxBy(e => e.AmountMicro);
+        var hash = Hex.Encode(notice.TransactionHash.Span);
+        var executed = (await logs.ReadAsync(hash, nonce, quoted.Address.Memory, cancellationToken)).MaxBy(e => e.AmountMicro);
         if (
             executed is not { AmountMicro: > 0 }
-            || !await logs.IsUsedAsync(block, executed.From, nonce, cancellationToken)
-            || await logs.GetBlockTimeAsync(executed.BlockNumber, cancellationToken) > quoted.Expires
+            || executed.Time > quoted.Expires
+            || !await logs.IsUsedAsync(Hex.Parse(executed.From), nonce, cancellationToken)
         )
         {
             return new DebtNoticeReply();
         }
 
         var payout = quoted.Address.Span.SequenceEqual(identity.Wallet.Address.Span) ? null : Hex.Encode(quoted.Address.Span);
-        var payment = new OnChainPayment(quoted.ChainId, Hex.Encode(token.Address.Span), Hex.Encode(notice.TransactionHash.Span), payout);
+        var payment = new OnChainPayment(quoted.ChainId, Hex.Encode(token.Address.Span), hash, payout);
         await accounts.RecordAsync(debtor, new Amount(executed.AmountMicro, Currency.Parse(token.Currency)), isReceived: true, Hex.Encode(nonce), payment);
         FaultPoints.Hit("debt.received");
         return new DebtNoticeReply { Recorded = true };

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
@@ -98,24 +99,11 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             return transfer with { Error = ChainRefusals.NotConfigured(order.ChainId).Message };
         }
 
-        var logs = new TransferLogs(node, token);
         var block = await node.Confirmed.GetAsync(cancellationToken);
-        if (await logs.IsUsedAsync(block, Address, nonce, cancellationToken))
+        var logs = new TransferLogs(node, token, block);
+        if (await logs.IsUsedAsync(Address, nonce, cancellationToken))
         {
-            var hash = await logs.FindTransactionAsync(Address, nonce, transfer.FirstBlock, block.Number, cancellationToken);
-            var executed = await logs.ReadAsync(hash, nonce, Hex.Parse(order.To), cancellationToken);
-            var isPaid = executed.Exists(e => Address.Span.SequenceEqual(e.From) && e.AmountMicro == order.AmountMicro);
-            if (!isPaid)
-            {
-                return transfer with { Error = $"Transaction {Hex.Encode(hash)} used the authorization, but the node does not show the transfer in it." };
-            }
-
-            return transfer with
-            {
-                Status = TokenTransferStatus.Confirmed,
-                TransactionHash = Hex.Encode(hash),
-                Error = null,
-            };
+            return await ConfirmAsync(transfer, logs, cancellationToken);
         }
 
         if (block.Time >= transfer.ValidBefore)
@@ -133,12 +121,57 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             return transfer with { Error = null };
         }
 
-        var error = await SubmitAsync(transfer, reader, node, cancellationToken);
-        return transfer with { Error = error };
+        return await SubmitAsync(transfer, reader, node, cancellationToken);
     }
 
-    /// <summary>Submits a transfer. Returns null if a transaction is pending, or else an error message.</summary>
-    private async Task<string?> SubmitAsync(TokenTransfer transfer, IChainReader reader, IEvmNode node, CancellationToken cancellationToken)
+    /// <summary>Finds the transaction that used a transfer's nonce. A hash that this peer knows needs no logs, which nodes limit or do not serve.</summary>
+    private async Task<TokenTransfer> ConfirmAsync(TokenTransfer transfer, TransferLogs logs, CancellationToken cancellationToken)
+    {
+        var own = (await FindIntentAsync(transfer)).View?.TransactionHash;
+        foreach (var known in new[] { own, transfer.ReportedHash }.OfType<string>())
+        {
+            if (await PaysAsync(known))
+            {
+                return Confirm(known);
+            }
+        }
+
+        var hash = await logs.FindTransactionAsync(Address, transfer, cancellationToken);
+        return await PaysAsync(hash)
+            ? Confirm(hash)
+            : transfer with
+            {
+                Error = $"Transaction {hash} used the authorization, but the node does not show the transfer in it.",
+            };
+
+        async Task<bool> PaysAsync(string transaction)
+        {
+            var executed = await logs.ReadAsync(transaction, Hex.Parse(transfer.Nonce), Hex.Parse(transfer.Order.To), cancellationToken);
+            return executed.Exists(e => e.From == Hex.Encode(Address.Span) && e.AmountMicro == transfer.Order.AmountMicro);
+        }
+
+        TokenTransfer Confirm(string transaction) => transfer with { Status = TokenTransferStatus.Confirmed, TransactionHash = transaction, Error = null };
+    }
+
+    /// <summary>
+    /// Returns the intent that submits a transfer from the wallet. A rejected intent, such as one whose nonce another program used, cost nothing and is
+    /// followed by a new one.
+    /// </summary>
+    private async Task<(string Id, ChainIntentView? View)> FindIntentAsync(TokenTransfer transfer)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var id = $"send-{transfer.Order.ChainId}-{transfer.Nonce}{(attempt > 1 ? $"-{attempt}" : "")}";
+            var view = await submitter.FindAsync(id);
+            if (view?.Status != ChainIntentStatus.Rejected)
+            {
+                return (id, view);
+            }
+        }
+    }
+
+    /// <summary>Submits a transfer. The result has no error if a transaction is pending.</summary>
+    private async Task<TokenTransfer> SubmitAsync(TokenTransfer transfer, IChainReader reader, IEvmNode node, CancellationToken cancellationToken)
     {
         var chain = reader.Options;
         var order = transfer.Order;
@@ -146,10 +179,10 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         var signature = identity.Wallet.SignDigest(
             authorization.Digest(new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span))
         );
-        var intentId = $"send-{chain.ChainId}-{transfer.Nonce}";
         string? problem;
         if (await HasGasAsync(chain, node, cancellationToken))
         {
+            var (intentId, _) = await FindIntentAsync(transfer);
             var result = await submitter.RunAsync(intentId, chain.ChainId, chain.Token.Address, TokenCalls.TransferWithAuthorization(authorization, signature));
             problem = result.Refusal?.Message ?? "The node does not show the confirmed transaction yet.";
         }
@@ -164,6 +197,7 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
                 terms.ToJson(),
                 cancellationToken
             );
+            transfer = transfer with { ReportedHash = reply.Error is null ? reply.TransactionHash : transfer.ReportedHash ?? reply.TransactionHash };
             problem = reply.Error is { } error
                 ? DescribeNoRoute(chain, error)
                 : "The facilitator reported success, but the node does not show the transfer yet.";
@@ -174,7 +208,21 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         }
 
         FaultPoints.Hit("wallet.submitted");
-        return await reader.IsAuthorizationUsedAsync(Address, authorization.Nonce, cancellationToken) ? null : problem;
+        return transfer with { Error = await IsExecutedAsync() ? null : problem };
+
+        // A failed read must not lose the reported hash. The next step reads the chain again, and reports a lasting failure.
+        async Task<bool> IsExecutedAsync()
+        {
+            try
+            {
+                return await reader.IsAuthorizationUsedAsync(Address, authorization.Nonce, cancellationToken);
+            }
+            catch (IOException e)
+            {
+                problem = e.Message;
+                return false;
+            }
+        }
     }
 
     private async Task<bool> HasGasAsync(ChainOptions chain, IEvmNode node, CancellationToken cancellationToken)

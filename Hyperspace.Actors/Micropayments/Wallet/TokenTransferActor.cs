@@ -187,6 +187,22 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
             return;
         }
 
+        if (next.ReportedHash != _state.Find(id)!.ReportedHash)
+        {
+            PersistFor(ActorRefs.Nobody, next with { Error = null }, _ =>
+            {
+                Repeat(next, backoff);
+                FaultPoints.Hit("wallet.reported");
+            });
+            return;
+        }
+
+        Repeat(next, backoff);
+    }
+
+    private void Repeat(TokenTransfer next, TimeSpan backoff)
+    {
+        var id = next.Order.Id;
         _state = _state.Apply(next);
         var max = next switch
         {

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
-/// <summary>A transfer from this peer's wallet, as an EIP-3009 authorization. This record is also the event that is persisted on each status change.</summary>
+/// <summary>A transfer from this peer's wallet, as an EIP-3009 authorization. This record is also the event that persists each change.</summary>
 /// <param name="Order">The owner's instruction.</param>
 /// <param name="Token">The token's address (<c>0x…</c>).</param>
 /// <param name="Currency">The token's currency.</param>
@@ -24,6 +24,9 @@ internal sealed record TokenTransfer(TransferOrder Order, string Token, Currency
     public TokenTransferStatus Status { get; init; }
 
     public string? TransactionHash { get; init; }
+
+    /// <summary>The transaction hash that the facilitator reported, or null. It is unverified.</summary>
+    public string? ReportedHash { get; init; }
 
     /// <summary>The reason that the transfer failed or is delayed. The reason for a delay is not persisted.</summary>
     public string? Error { get; init; }

@@ -214,6 +214,8 @@ public sealed class ChainActorTests
 
         public ConfirmedBlocks Confirmed => node.Confirmed;
 
+        public LogReader Logs => node.Logs;
+
         public Task<System.Text.Json.JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments) =>
             node.InvokeAsync(method, cancellationToken, arguments);
 

@@ -99,7 +99,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void Intent_whose_nonce_was_used_elsewhere_is_rejected_only_after_many_blocks()
+    public void Intent_whose_nonce_was_used_elsewhere_is_rejected_only_after_two_minutes_and_its_confirmations()
     {
         var state = new ChainState();
         var chains = new SingleChain(2);
@@ -114,6 +114,7 @@ public class ChainStateTests
                 asked,
                 new ChainQueryResult(
                     head,
+                    head - 2,
                     count,
                     count,
                     new GasPrice(1, 1),
@@ -133,11 +134,15 @@ public class ChainStateTests
         Assert.Empty(Look(101, 1).Events);
         Assert.Empty(Look(140, 1).Events);
 
-        // A reorg freed the nonce: the transaction is resent and the block count restarts.
+        // A reorg freed the nonce: the transaction is resent and the wait restarts.
+        now += Times.NonceConflictTime / 4;
         Assert.Equal(["a"], Look(141, 0).Send);
         Assert.Empty(Look(142, 1).Events);
-        Assert.Empty(Look(142 + 65, 1).Events);
-        Assert.IsType<ChainEvents.Rejected>(Assert.Single(Look(142 + 66, 1).Events));
+        now += Times.NonceConflictTime - TimeSpan.FromSeconds(1);
+        Assert.Empty(Look(142 + 595, 1).Events);
+        now += TimeSpan.FromSeconds(1);
+        Assert.Empty(Look(143, 1).Events);
+        Assert.IsType<ChainEvents.Rejected>(Assert.Single(Look(144, 1).Events));
         Assert.Null(state.CreateQuery(SingleChain.Id));
     }
 
@@ -154,6 +159,18 @@ public class ChainStateTests
         history.Reverts = _ => null;
         history.Finish();
         Assert.Equal(2, history.Journal.OfType<ChainEvents.Executed>().Count());
+    }
+
+    [Fact]
+    public void Estimated_revert_is_ignored_while_a_server_may_lag()
+    {
+        var history = new Simulation(1) { Reverts = _ => "ChannelNotFound" };
+        history.Submit();
+        history.Round();
+        Assert.Empty(history.Journal.OfType<ChainEvents.Rejected>());
+        history.Advance(Times.RevertDelay);
+        history.Round();
+        Assert.Single(history.Journal.OfType<ChainEvents.Rejected>());
     }
 
     private sealed class SingleChain(int confirmations) : IChains
@@ -252,7 +269,14 @@ public class ChainStateTests
                 return;
             }
 
-            var decision = _state.Decide(questions, _chain.Query(questions, Price, Reverts), _chains.All[0], _wallet, Times, _now);
+            var decision = _state.Decide(
+                questions,
+                _chain.Query(questions, Price, Reverts, _chains.All[0].Confirmations),
+                _chains.All[0],
+                _wallet,
+                Times,
+                _now
+            );
             if (crash == 1)
             {
                 Restart();

@@ -101,7 +101,7 @@ internal sealed class ModelChain
     }
 
     /// <summary>Returns the result that a node would return for the query.</summary>
-    public ChainQueryResult Query(ChainQuery questions, GasPrice price, Func<ChainIntent, string?> revert)
+    public ChainQueryResult Query(ChainQuery questions, GasPrice price, Func<ChainIntent, string?> revert, int confirmations)
     {
         var sightings = new Dictionary<string, MinedTransaction>();
         foreach (var intent in questions.InFlight)
@@ -124,7 +124,7 @@ internal sealed class ModelChain
                 ? new GasEstimate(next.Id, null, reason)
                 : new GasEstimate(next.Id, 50_000)
             : null;
-        return new ChainQueryResult(Head, LatestCount, PendingCount, price, sightings, estimate);
+        return new ChainQueryResult(Head, Head - Math.Min(Head, (ulong)confirmations), LatestCount, PendingCount, price, sightings, estimate);
     }
 }
 

@@ -416,6 +416,7 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
         var (chain, authorization) = (_chain, new TransferAuthorization(_debtor.GetWallet().Address, to, 100_000, 0, uint.MaxValue, nonce));
         var data = TokenCalls.TransferWithAuthorization(authorization, _debtor.GetWallet().SignDigest(authorization.Digest(chain.TokenDomain)));
         var block = (await chain.SendAsync(_debtor.GetWallet(), chain.Options.Token.Address, data)).BlockNumber;
-        return await new TransferLogs(chain.Node, chain.Options.Token.Address).FindTransactionAsync(authorization.From, nonce, block, block, default);
+        var used = AuthorizationLogs.Used(chain.Options.Token.Address, authorization.From, nonce);
+        return Hex.Parse((await chain.Node.Logs.SearchForwardAsync(used, block, block).SingleAsync()).Transaction);
     }
 }
