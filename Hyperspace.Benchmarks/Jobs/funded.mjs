@@ -1,11 +1,10 @@
 // A job at the prices of real models, paid from deposits on a local chain with Base's block time and confirmations.
 import { kill } from './testbed.mjs'
 
-const { CHAIN_URL, CHAIN_TOKEN, FACILITATOR_URL } = process.env
+const { CHAIN_URL, CHAIN_TOKEN, FACILITATOR_URL, RPC_URL } = process.env
 const prices = [0.5, 0.65, 0.8]
 const [count, ms, atOnce] = [60, 10_000, 4]
 const dailyLimit = 50
-const blockSeconds = 2
 const maxTransactions = 16
 const mintSelector = '0x40c10f19'
 
@@ -34,7 +33,7 @@ async function sumFundedVouchers(peers) {
 
 export async function funded(bed, { batch, connect, runTask }) {
   if (!CHAIN_URL) throw new Error("This scenario needs the chain that 'bench jobs' starts.")
-  const urls = ['--rpc-url', CHAIN_URL, '--facilitator-url', FACILITATOR_URL]
+  const urls = ['--rpc-url', RPC_URL, '--facilitator-url', FACILITATOR_URL]
   const [caller, ...sellers] = await Promise.all(['caller', ...prices.map(price => `seller-${price}`)].map(name => bed.startPeer(name)))
   await bed.command(caller, 'config', 'set', 'daily-limit', `${dailyLimit}`)
   await kill(caller.child, 'SIGTERM')
@@ -42,8 +41,7 @@ export async function funded(bed, { batch, connect, runTask }) {
   const [from] = await callChain('eth_accounts')
   const { address } = await caller.api.wallet.get()
   await callChain('eth_sendTransaction', { from, to: CHAIN_TOKEN, data: mintSelector + word(address) + word(2e6 * dailyLimit) })
-  await callChain('anvil_mine', '0x10')
-  await callChain('evm_setIntervalMining', blockSeconds)
+  await callChain('anvil_mine', '0x10', '0x2')
   await bed.command(caller, 'wallet', 'fund', ...urls)
   for (const [index, seller] of sellers.entries()) {
     await bed.command(seller, 'wallet', 'payout', `0x${`${index + 1}`.repeat(40)}`, ...urls)

@@ -140,7 +140,7 @@ internal sealed class ShopFigures : IAsyncDisposable
             [
                 new Uri(_shop, "stream"),
                 new JsonObject { ["tokens"] = tokens }.ToJsonString(),
-                _chain.Options.RpcUrl,
+                _chain.AnvilUrl,
                 "0x" + key,
                 ChainId,
                 Token,

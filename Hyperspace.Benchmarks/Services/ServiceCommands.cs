@@ -46,7 +46,8 @@ internal static class ServiceCommands
             script,
             arguments,
             ("CHAINS", chain.BaseChainsFile(facilitator.Url)),
-            ("CHAIN_URL", chain.Options.RpcUrl.ToString()),
+            ("CHAIN_URL", chain.AnvilUrl.ToString()),
+            ("RPC_URL", chain.Options.RpcUrl.ToString()),
             ("CHAIN_TOKEN", $"0x{Convert.ToHexStringLower(chain.Options.Token.Address.Span)}"),
             ("FACILITATOR_URL", facilitator.Url.ToString()),
             ("MCP_FOLDER", NpmFolder.PathOf("mcp"))

@@ -86,6 +86,7 @@ async function settle(stranger) {
   const [from] = await callChain('eth_accounts')
   await callChain('eth_sendTransaction', { from, to: CHAIN_TOKEN, data: mintSelector + word(await addressOf(stranger)) + word(2_000_000) })
   await until('the test tokens', () => tokensOf(stranger))
+  await callChain('anvil_mine', '0x10')
   const settling = promisify(execFile)(build.program, ['ledger', 'settle', '--yes', '--data', stranger.data], { timeout: 120_000 })
   const { stdout, stderr } = await settling.catch(error => error)
   log(`${stranger.name} settles: ${stdout}${stderr}`)

@@ -37,7 +37,7 @@ internal sealed class PayServerPartner : IAsyncDisposable
         return await StartAsync(
             script,
             recipient,
-            chain.Options.RpcUrl.ToString(),
+            chain.AnvilUrl.ToString(),
             chain.Options.ChainId.ToString(CultureInfo.InvariantCulture),
             Hex.Checksummed(chain.Options.Token.Address.Span),
             Hex.Checksummed(recipient),

@@ -48,7 +48,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
             new
             {
                 url = shop.Url,
-                rpc = shop.Chain.Options.RpcUrl,
+                rpc = shop.Chain.AnvilUrl,
                 privateKey = buyer.PrivateKey,
                 steps,
             }
@@ -92,7 +92,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
             {
                 ["PRIVATE_KEY"] = buyer.PrivateKey,
                 ["TOOL_URL"] = shop.Url.ToString(),
-                ["RPC_URL"] = shop.Chain.Options.RpcUrl.ToString(),
+                ["RPC_URL"] = shop.Chain.AnvilUrl.ToString(),
             }
         );
         Assert.Contains("lighthouse", output, StringComparison.Ordinal);

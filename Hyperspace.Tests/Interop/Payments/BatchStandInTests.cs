@@ -9,7 +9,7 @@ public class BatchStandInTests(BaseChainFixture fixture) : IClassFixture<BaseCha
     {
         var (chain, facilitator) = (await fixture.ChainAsync(), await fixture.FacilitatorAsync());
 
-        var result = await NpmFolder.RunScriptAsync("payments", "batch-round-trip.mjs", chain.Options.RpcUrl.ToString(), facilitator.Url.ToString());
+        var result = await NpmFolder.RunScriptAsync("payments", "batch-round-trip.mjs", chain.AnvilUrl.ToString(), facilitator.Url.ToString());
 
         Assert.Equal(
             """{"deposited":{"payer":990000,"receiver":0,"escrow":10000},"settled":{"payer":990000,"receiver":3000,"escrow":7000},"refunded":"""

@@ -56,7 +56,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         var job = new
         {
             url = new Uri(shop.Url, "/v1"),
-            rpc = shop.Chain.Options.RpcUrl,
+            rpc = shop.Chain.AnvilUrl,
             privateKey = Hex.Encode(Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(wire))),
             escrow = Hex.Encode(shop.Chain.Options.LegacyEscrow!.Value.Span),
             channelId = channel,

@@ -126,7 +126,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             {
                 url = new Uri(peer.PayUrl!, "/pay/count"),
                 body = "{}",
-                rpc = chain.Options.RpcUrl,
+                rpc = chain.AnvilUrl,
                 privateKey = Hex.Encode(Keccak256.Hash("session"u8)),
                 chainId = ChainId,
                 token = Hex.Encode(chain.Options.Token.Address.Span),

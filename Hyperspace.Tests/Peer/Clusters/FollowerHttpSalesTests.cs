@@ -41,7 +41,7 @@ public class FollowerHttpSalesTests(PostgresServer server, PayClients clients) :
             new
             {
                 url = atFollower,
-                rpc = chain.Options.RpcUrl,
+                rpc = chain.AnvilUrl,
                 privateKey = buyer.PrivateKey,
                 steps,
             }

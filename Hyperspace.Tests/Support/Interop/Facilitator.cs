@@ -14,7 +14,7 @@ internal sealed class Facilitator(Process node, Uri url) : IAsyncDisposable
     public static async Task<Facilitator> StartAsync(LocalChain chain)
     {
         var script = await NpmFolder.BundleAsync("payments", "facilitator.mjs");
-        var node = Process.Start(new ProcessStartInfo("node", [script, chain.Options.RpcUrl.ToString()]) { RedirectStandardOutput = true })!;
+        var node = Process.Start(new ProcessStartInfo("node", [script, chain.AnvilUrl.ToString()]) { RedirectStandardOutput = true })!;
         try
         {
             using var timeout = new CancellationTokenSource(HangGuard.Program);

@@ -40,7 +40,7 @@ internal sealed partial class LocalChain
 
     private async Task InstallBaseContractsAsync()
     {
-        var installed = await NpmFolder.RunScriptAsync("payments", "base-chain.mjs", Options.RpcUrl.ToString());
+        var installed = await NpmFolder.RunScriptAsync("payments", "base-chain.mjs", AnvilUrl.ToString());
         var token = Convert.FromHexString(installed["token"]!.GetValue<string>().AsSpan(2));
         Options = Options with { Name = "base", Token = new ChainToken(token, "USD Coin", "2", "USDC"), UsesBatchEscrow = true };
     }

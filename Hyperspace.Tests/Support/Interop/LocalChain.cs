@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Globalization;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
@@ -15,7 +14,8 @@ namespace Hyperspace.Tests.Interop;
 
 /// <summary>
 /// A private anvil chain with the test token and both escrows from <c>solidity/</c>, deployed by our own client. The contract addresses are the same for every
-/// chain id. Disposing the chain kills its anvil process.
+/// chain id. The product reaches the chain through <see cref="Proxy"/>, which has the limits of a public node. This type's own methods talk to anvil directly,
+/// and the proxy's lagging server sees their effects immediately. Disposing the chain kills both processes.
 /// </summary>
 internal sealed partial class LocalChain : IAsyncDisposable
 {
@@ -25,17 +25,25 @@ internal sealed partial class LocalChain : IAsyncDisposable
     private readonly EvmRpc _rpc;
     private int _minters;
 
-    private LocalChain(Process anvil, ChainOptions options, EvmRpc rpc)
+    private LocalChain(Process anvil, Uri anvilUrl, ChainProxy proxy, ChainOptions options)
     {
         _anvil = anvil;
+        AnvilUrl = anvilUrl;
+        Proxy = proxy;
         Options = options;
-        _rpc = rpc;
+        _rpc = new EvmRpc(options with { RpcUrl = anvilUrl });
     }
+
+    /// <summary>The URL of anvil itself, without limits. It is for a test's setup and for third-party programs, never for the product.</summary>
+    public Uri AnvilUrl { get; }
+
+    /// <summary>The proxy at the RPC URL of <see cref="Options"/>.</summary>
+    public ChainProxy Proxy { get; }
 
     /// <summary>The options that configure a peer for this chain.</summary>
     public ChainOptions Options { get; private set; }
 
-    /// <summary>The JSON-RPC client for this chain.</summary>
+    /// <summary>The JSON-RPC client for anvil itself, without limits.</summary>
     public IEvmNode Node => _rpc;
 
     /// <summary>A reader for this chain's state.</summary>
@@ -80,31 +88,33 @@ internal sealed partial class LocalChain : IAsyncDisposable
         var missing = await GetSkipReasonAsync();
         Skip.If(missing is not null, missing);
         var anvil = Process.Start(
-            new ProcessStartInfo(
-                AnvilPath(),
-                ["--host", "127.0.0.1", "--port", "0", "--chain-id", chainId.ToString(CultureInfo.InvariantCulture), "--accounts", "1"]
-            )
+            new ProcessStartInfo(AnvilPath(), ["--host", "127.0.0.1", "--port", "0", "--chain-id", $"{chainId}", "--accounts", "1", "--prune-history", "1000"])
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             }
         )!;
+        ChainProxy? proxy = null;
         try
         {
+            var anvilUrl = new Uri("http://" + await ListeningAsync(anvil));
+            proxy = await ChainProxy.StartAsync(anvilUrl);
             var options = new ChainOptions
             {
                 Name = "local",
                 ChainId = chainId,
-                RpcUrl = new Uri("http://" + await ListeningAsync(anvil)),
+                RpcUrl = proxy.Url,
                 Token = new ChainToken(new byte[20], "Test USD", "2", "USDC"),
                 Confirmations = confirmations,
             };
-            var chain = new LocalChain(anvil, options, new EvmRpc(options));
+            var chain = new LocalChain(anvil, anvilUrl, proxy, options);
             await install(chain);
+            await proxy.SyncAsync();
             return chain;
         }
         catch
         {
+            await (proxy?.DisposeAsync() ?? ValueTask.CompletedTask);
             anvil.Kill();
             anvil.Dispose();
             throw;
@@ -114,6 +124,7 @@ internal sealed partial class LocalChain : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _rpc.Dispose();
+        await Proxy.DisposeAsync();
         _anvil.Kill();
         await _anvil.WaitForExitAsync();
         _anvil.Dispose();
@@ -187,6 +198,7 @@ internal sealed partial class LocalChain : IAsyncDisposable
         {
             if (await _rpc.GetReceiptAsync(transaction.Hash, default) is { } receipt)
             {
+                await Proxy.SyncAsync();
                 return receipt;
             }
         }
@@ -198,17 +210,26 @@ internal sealed partial class LocalChain : IAsyncDisposable
     public async Task AdvanceAsync(TimeSpan by)
     {
         await CallRpcAsync("evm_increaseTime", (long)by.TotalSeconds);
-        await MineAsync();
+        await CallRpcAsync("evm_mine");
     }
 
-    /// <summary>Mines blocks.</summary>
-    public Task MineAsync(int blocks = 1) => CallRpcAsync("anvil_mine", "0x" + blocks.ToString("x", CultureInfo.InvariantCulture));
+    /// <summary>Mines blocks that count as confirmations. On Base's chain IDs, each block therefore advances the chain's clock by two seconds.</summary>
+    public Task MineAsync(int blocks = 1) => CallRpcAsync("anvil_mine", RpcValue.Format((ulong)blocks), Options.ChainId is 8453 or 84532 ? "0x2" : "0x0");
 
     /// <summary>Returns the timestamp of the latest block, in Unix seconds.</summary>
     public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await CallRpcAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
 
-    /// <summary>Calls any JSON-RPC method on anvil.</summary>
-    public Task<JsonElement> CallRpcAsync(string method, params object[] arguments) => _rpc.InvokeAsync(method, default, arguments);
+    /// <summary>Calls any JSON-RPC method on anvil. After one of anvil's own methods, the lagging server catches up.</summary>
+    public async Task<JsonElement> CallRpcAsync(string method, params object[] arguments)
+    {
+        var result = await _rpc.InvokeAsync(method, default, arguments);
+        if (!method.StartsWith("eth_", StringComparison.Ordinal))
+        {
+            await Proxy.SyncAsync();
+        }
+
+        return result;
+    }
 
     private async Task DeployAsync()
     {

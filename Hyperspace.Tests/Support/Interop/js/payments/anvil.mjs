@@ -1,4 +1,5 @@
 // Helpers for a local anvil chain. They load no packages, so that scripts start quickly.
+// They need anvil's own URL. A peer gets the URL of ../anvil/proxy.mjs instead.
 export const addresses = {
   token: '0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913',
   escrow: '0x4020074e9dF2ce1deE5A9C1b5c3f541D02a10003',
@@ -26,6 +27,9 @@ export function anvil(url) {
     if (receipt.status !== '0x1') throw new Error(`The transaction to ${to} reverted.`)
   }
 
+  // Mines past a change, so that the proxy's lagging server sees it too, up to a lag of ten blocks.
+  const publish = () => rpc('anvil_mine', '0xa')
+
   return {
     rpc,
     // Runs a constructor at the given address, so that its storage and immutable values belong to that address.
@@ -34,9 +38,10 @@ export function anvil(url) {
       const runtimeCode = await rpc('eth_call', { to: address }, 'latest')
       await send(address, '0x')
       await rpc('anvil_setCode', address, runtimeCode)
+      await publish()
     },
-    mint: (address, units) => send(addresses.token, '0x40c10f19' + word(address) + word(units)),
-    addGas: address => rpc('anvil_setBalance', address, '0x56bc75e2d63100000'),
+    mint: (address, units) => send(addresses.token, '0x40c10f19' + word(address) + word(units)).then(publish),
+    addGas: address => rpc('anvil_setBalance', address, '0x56bc75e2d63100000').then(publish),
     tokensOf: async address => Number(await rpc('eth_call', { to: addresses.token, data: '0x70a08231' + word(address) }, 'latest')),
   }
 }
