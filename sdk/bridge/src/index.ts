@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { inspect } from 'node:util'
 import { ViemAdapter } from '@circle-fin/adapter-viem-v2'
 import { Arbitrum, ArbitrumSepolia, Base, BaseSepolia, BridgeKit, type BridgeResult } from '@circle-fin/bridge-kit'
-import { type Hex, type LocalAccount, TransactionReceiptNotFoundError, createPublicClient, createWalletClient, http } from 'viem'
-import { formatEther, formatUnits, isAddress, isAddressEqual, keccak256, parseAbi, parseEther, parseTransaction, parseUnits, zeroAddress } from 'viem'
+import { type Hex, type LocalAccount, type Transport, createPublicClient, createWalletClient } from 'viem'
+import { formatEther, formatUnits, isAddress, isAddressEqual, keccak256, parseAbi, parseEther, parseUnits, zeroAddress } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
+import { completeBurn } from './burn.js'
 import { Journal } from './journal.js'
+import { createTransport, retryWhileLagging } from './rpc.js'
 
 const chains = { base: Base, arbitrum: Arbitrum, 'base-sepolia': BaseSepolia, 'arbitrum-sepolia': ArbitrumSepolia }
 const usedNonces = parseAbi(['function usedNonces(bytes32) view returns (uint256)'])
@@ -77,6 +80,7 @@ export class Bridge {
   readonly #data: string
   readonly #rpc: BridgeOptions['rpc']
   readonly #journal: Journal
+  readonly #transports = new Map<ChainName, Transport>()
 
   constructor({ account, data, rpc }: BridgeOptions) {
     if (typeof account === 'string' ? !/^0x[0-9a-f]{64}$/i.test(account) : account?.type !== 'local') {
@@ -114,7 +118,8 @@ export class Bridge {
     let burn = await this.#journal.get<Burn>(`${quote.id}.burn`)
     if (!burn) {
       // After any failure, only the journal shows whether a burn may have been sent.
-      const failure = await this.#start(quote).catch((error: unknown) => error)
+      const canRepeat = async (error: Error) => isStaleNonce(error) && !(await this.#journal.get(`${quote.id}.burn`))
+      const failure = await retryWhileLagging(() => this.#start(quote), canRepeat).catch((error: unknown) => error)
       burn = (await this.#journal.get<Burn>(`${quote.id}.burn`)) ?? notSent(failure)
     }
     const transfer = await this.#finish(burn)
@@ -164,17 +169,7 @@ export class Bridge {
   async #deliver({ quote, sender, transaction }: Burn): Promise<Transfer['status']> {
     const [node, hash] = [this.#client(quote.from), keccak256(transaction)]
     if ((await node.getChainId()) !== chains[quote.from].chainId) throw invalid(`rpc.${quote.from}`, `a node of ${quote.from}`)
-    const isFinal = (await node.getTransactionCount({ address: sender, blockTag: 'finalized' })) > (parseTransaction(transaction).nonce ?? 0)
-    let receipt = await node.getTransactionReceipt({ hash }).catch(error => (error instanceof TransactionReceiptNotFoundError ? null : Promise.reject(error)))
-    if (!receipt && !isFinal) {
-      // A node rejects a transaction that it already has.
-      await node.sendRawTransaction({ serializedTransaction: transaction }).catch(error => node.getTransaction({ hash }).catch(() => Promise.reject(error)))
-      receipt = await node.waitForTransactionReceipt({ hash, checkReplacement: false })
-    }
-    if (receipt?.status !== 'success') {
-      if (isFinal) return 'failed'
-      throw new Error('The burn was reverted in a block that is not final yet.')
-    }
+    if (!(await completeBurn({ id: quote.id, sender, transaction, source: chains[quote.from], node, journal: this.#journal }))) return 'failed'
 
     const burned: BridgeResult = {
       state: 'error',
@@ -186,7 +181,7 @@ export class Bridge {
       steps: [{ name: 'burn', state: 'success', txHash: hash }],
     }
     const { from, to } = this.#toParams(quote)
-    await this.#requireMint(quote, await this.#kit.retry(burned, { from: from.adapter, to: to.adapter }))
+    await retryWhileLagging(async () => this.#requireMint(quote, await this.#kit.retry(burned, { from: from.adapter, to: to.adapter })), isStaleNonce)
     return 'delivered'
   }
 
@@ -196,7 +191,7 @@ export class Bridge {
     const nonce = (steps.find(step => step.name === 'fetchAttestation')?.data as { eventNonce: Hex } | undefined)?.eventNonce
     const address = chains[to].cctp.contracts.v2.messageTransmitter
     if (!nonce || !(await this.#client(to).readContract({ address, abi: usedNonces, functionName: 'usedNonces', args: [nonce] }))) {
-      throw new Error(steps.at(-1)?.errorMessage)
+      throw new Error(steps.at(-1)?.errorMessage, { cause: steps.at(-1)?.error })
     }
   }
 
@@ -220,7 +215,8 @@ export class Bridge {
   }
 
   #transport(name: ChainName) {
-    return http(this.#rpc?.[name] ?? chains[name].rpcEndpoints[0])
+    if (!this.#transports.has(name)) this.#transports.set(name, createTransport(this.#rpc?.[name] ?? chains[name].rpcEndpoints[0]))
+    return this.#transports.get(name)!
   }
 
   #client(name: ChainName) {
@@ -260,6 +256,9 @@ function notSent(cause: unknown): never {
 
 const invalid = (name: string, expected: string) => new BridgeError('INVALID_PARAMS', `Invalid ${name}: expected ${expected}.`)
 const sum = (values: bigint[]) => values.reduce((total, value) => total + value, 0n)
+
+// A lagging server can report a nonce that the account has just used.
+const isStaleNonce = (error: Error) => /nonce too low|already known|already imported|replacement transaction underpriced/i.test(inspect(error, { depth: 8 }))
 
 // The later lines of viem's errors include the RPC URL, which can contain a key.
 const describe = (cause: unknown) => (cause instanceof Error ? cause.message : String(cause)).split('\n')[0]

@@ -1,44 +1,8 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeEach, test } from 'node:test'
-import { Bridge } from '@hyperspace/bridge'
+import { test } from 'node:test'
 import { Hyperspace } from '@hyperspace/sdk'
-import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import { arbitrum, base, network } from './chains.mjs'
-
-const [untouched, movedOnce] = [[100_000_000n, 0n], [90_000_000n, 9_998_900n]]
-const steps = ['approval', 'burn', 'mint']
-let account, data, route
-const open = options => new Bridge({ account, data, rpc: { base: base.url, arbitrum: arbitrum.url }, ...options })
-const balances = () => Promise.all([base.balanceOf(account.address), arbitrum.balanceOf(route.recipient)])
-
-beforeEach(async () => {
-  Object.assign(network, { fee: 1, intercept: undefined })
-  account = privateKeyToAccount(generatePrivateKey())
-  data = mkdtempSync(join(tmpdir(), 'hyperspace-bridge-'))
-  route = { from: 'base', to: 'arbitrum', amount: 10, recipient: generatePrivateKey().slice(0, 42) }
-  await Promise.all([base, arbitrum].map(chain => chain.fund(account.address, untouched[0])))
-})
-
-afterEach(() => {
-  rmSync(data, { recursive: true })
-  assert.deepEqual(network.blocked, [])
-})
-
-/** Sends a quote, and fails every RPC request from the broadcast of a step onwards. */
-async function interrupt(quote, step, isBroadcast) {
-  let left = steps.indexOf(step) + 1
-  network.intercept = async ({ method }, send) => {
-    if (left > 0 && (method !== 'eth_sendRawTransaction' || --left > 0)) return send()
-    if (left-- === 0 && isBroadcast) await send()
-    return new Response('', { status: 401 })
-  }
-  await assert.rejects(open().send(quote), { code: step === 'approval' ? 'NOT_SENT' : 'INTERRUPTED' })
-  network.intercept = undefined
-  await Promise.all([base, arbitrum].map(chain => chain.node.mine({ blocks: 1 })))
-}
+import { account, balances, interrupt, movedOnce, open, route, steps } from './setup.mjs'
 
 test('a quote sends nothing, and its fee holds after Circle raises the rate', async () => {
   const quote = await open().quote(route)
@@ -79,14 +43,6 @@ test('a sender that is overtaken by another with the same quote does not burn ag
   }
   await open().send(quote)
   assert.deepEqual(await balances(), movedOnce)
-})
-
-test('a burn whose nonce another transaction used fails once that transaction is final', async () => {
-  await interrupt(await open().quote(route), 'burn', false)
-  await base.node.waitForTransactionReceipt({ hash: await base.node.sendTransaction({ account, to: account.address }) })
-  await assert.rejects(open().resume(), { code: 'INTERRUPTED' })
-  await base.node.mine({ blocks: 65 })
-  assert.deepEqual([(await open().resume())[0].status, await balances()], ['failed', untouched])
 })
 
 test('nothing is sent without a quote, a known fee, enough USDC or gas for the mint', async () => {
