@@ -25,6 +25,25 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
         );
 
     /// <inheritdoc/>
+    public async Task<bool> HasExpiredUnusedAsync(
+        ReadOnlyMemory<byte> authorizer,
+        ReadOnlyMemory<byte> nonce,
+        ulong validBefore,
+        CancellationToken cancellationToken
+    )
+    {
+        // A chain without confirmations is a development chain, whose clock advances only with its next transaction.
+        var block = await node.Confirmed.GetAsync(cancellationToken);
+        if (options.Confirmations > 0 && block.Time < validBefore)
+        {
+            return false;
+        }
+
+        var state = await node.Confirmed.CallAsync(block, options.Token.Address, TokenCalls.AuthorizationState(authorizer.Span, nonce.Span), cancellationToken);
+        return !Decode(state, data => new AbiWords(data).Bool(0));
+    }
+
+    /// <inheritdoc/>
     public async Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken)
     {
         var block = await node.Confirmed.GetAsync(cancellationToken);

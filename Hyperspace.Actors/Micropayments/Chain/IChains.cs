@@ -25,6 +25,9 @@ internal interface IChainReader
     /// <summary>Returns whether an EIP-3009 authorization has been used or canceled.</summary>
     Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken);
 
+    /// <summary>Returns whether a confirmed block shows an EIP-3009 authorization as unused at or after its expiry, which is in Unix seconds.</summary>
+    Task<bool> HasExpiredUnusedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, ulong validBefore, CancellationToken cancellationToken);
+
     /// <summary>Returns a channel's state in this project's escrow contract at the newest confirmed block, or null if the channel was never opened.</summary>
     Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
 

@@ -64,14 +64,14 @@ internal sealed record FetchServices(
             return null;
         }
 
-        // A used authorization is final immediately. An unused authorization is final only after it expires.
+        // A used authorization is final immediately. A repeated fetch replaces an unused one, so the answer of a lagging server is not enough.
         var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
         if (isUsed)
         {
             return new FetchEvents.Paid(signed.Key, signed.Number, null);
         }
 
-        if (hasExpired)
+        if (hasExpired && await chain.HasExpiredUnusedAsync(signed.Payer, signed.Nonce, signed.ValidBefore, cancellationToken).ConfigureAwait(false))
         {
             return new FetchEvents.Unused(signed.Key, signed.Number);
         }

@@ -155,6 +155,19 @@ public sealed class NodeLimitTests
         Assert.Equal(counts, await node.Rpc.Confirmed.FindReceiptAsync(Word(1), new EvmBlock(100, 0, Word(100)), default) is not null);
     }
 
+    [Theory]
+    [InlineData(-60, 0, true)]
+    [InlineData(-60, 1, false)]
+    [InlineData(-5, 0, false)]
+    public async Task Authorization_counts_as_unused_only_at_a_confirmed_block_after_its_expiry(int expiry, ulong state, bool isUnused)
+    {
+        await using var node = await StandIn.StartAsync();
+        node.CallResult = state;
+        var validBefore = (ulong)((long)node.HeadTime + expiry);
+
+        Assert.Equal(isUnused, await new EvmChainReader(node.Options, node.Rpc).HasExpiredUnusedAsync(new byte[20], new byte[32], validBefore, default));
+    }
+
     [Fact]
     public async Task Fees_include_the_l1_data_fee()
     {
@@ -212,7 +225,11 @@ public sealed class NodeLimitTests
 
         public EvmRpc Rpc { get; private set; } = null!;
 
+        public ChainOptions Options { get; private set; } = null!;
+
         public ulong Head { get; set; } = FirstHead;
+
+        public ulong HeadTime => GetTime(Head);
 
         public ulong[] LogBlocks { get; set; } = [];
 
@@ -228,16 +245,15 @@ public sealed class NodeLimitTests
         {
             var node = new StandIn(blockMilliseconds);
             node._site = await LoopbackSite.StartAsync(site => site.MapPost("/", node.Answer));
-            node.Rpc = new EvmRpc(
-                new ChainOptions
-                {
-                    Name = "base",
-                    ChainId = 8453,
-                    RpcUrl = new Uri(node._site.Urls.First()),
-                    Token = KnownChains.Base.Token!,
-                    Confirmations = confirmations,
-                }
-            );
+            node.Options = new ChainOptions
+            {
+                Name = "base",
+                ChainId = 8453,
+                RpcUrl = new Uri(node._site.Urls.First()),
+                Token = KnownChains.Base.Token!,
+                Confirmations = confirmations,
+            };
+            node.Rpc = new EvmRpc(node.Options);
             return node;
         }
 
@@ -270,11 +286,13 @@ public sealed class NodeLimitTests
             return Refuse(method, arguments) ?? Results.Json(new { id = request["id"], result });
         }
 
+        private ulong GetTime(ulong number) => (ulong)(_genesis + ((long)number * blockMilliseconds)) / 1000;
+
         private object GetBlock(ulong number) =>
             new
             {
                 number = RpcValue.Format(number),
-                timestamp = RpcValue.Format((ulong)(_genesis + ((long)number * blockMilliseconds)) / 1000),
+                timestamp = RpcValue.Format(GetTime(number)),
                 hash = Word(number),
             };
 

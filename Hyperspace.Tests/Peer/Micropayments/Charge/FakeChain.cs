@@ -38,6 +38,9 @@ internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader, I
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
+    public Task<bool> HasExpiredUnusedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, ulong validBefore, CancellationToken stop) =>
+        throw new NotSupportedException();
+
     public Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken) =>
         Task.FromResult<string?>(null);
 

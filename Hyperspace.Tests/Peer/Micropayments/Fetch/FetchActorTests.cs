@@ -515,6 +515,9 @@ public sealed class FetchActorTests : IAsyncLifetime
             return IsDown ? throw new IOException("The chain is down.") : Task.FromResult(Used.ContainsKey(Hex.Encode(nonce.Span)));
         }
 
+        public async Task<bool> HasExpiredUnusedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, ulong validBefore, CancellationToken stop) =>
+            !await IsAuthorizationUsedAsync(authorizer, nonce, stop);
+
         public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) => throw new NotSupportedException();
 
         public Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken) =>
