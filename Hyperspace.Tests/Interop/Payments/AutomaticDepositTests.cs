@@ -146,6 +146,7 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
     {
         // The chain mines only on demand, so a payment that waited for a confirmation would never complete.
         var chain = await fixture.ChainAsync();
+        await using var paused = await chain.Proxy.PauseBlocksAsync();
         var (buyer, seller, session) = await StartAsync(chain, new(), confirmations: 2);
         await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
         await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);

@@ -121,17 +121,12 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         await chain.FundAsync(payer.Wallet.Address, Funds);
         await using var engine = await StartBuyerAsync(payer, chain);
 
-        await chain.CallRpcAsync("evm_setAutomine", false);
-        try
+        await using (await chain.HoldTransactionsAsync())
         {
             var pending = Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late"));
             Assert.Equal(ErrorCodes.PaymentPending, pending.Code);
             Assert.Contains(reason, pending.Message, StringComparison.Ordinal);
             Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late")).Code);
-        }
-        finally
-        {
-            await chain.CallRpcAsync("evm_setAutomine", true);
         }
 
         await chain.MineAsync();

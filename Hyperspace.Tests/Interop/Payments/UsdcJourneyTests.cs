@@ -35,46 +35,26 @@ public sealed class UsdcJourneyTests : IDisposable
         await chain.MintAsync(wallet, FundsMicro);
         await chain.MineAsync(10);
         var firstBlock = await chain.Node.GetBlockNumberAsync(default) + 1;
-        using var stopMining = new CancellationTokenSource();
-        var mining = MineAsync(chain, stopMining.Token);
-        try
-        {
-            string[] urls = ["--rpc-url", chain.Options.RpcUrl.ToString(), "--facilitator-url", facilitator.Url.ToString()];
-            var commands = await Task.WhenAll(
-                Cli.RunAsync(null, ["wallet", "payout", Hex.Encode(Payout), "--data", GetData("seller"), .. urls]),
-                Cli.RunAsync(null, ["wallet", "fund", "--data", GetData("buyer"), .. urls])
-            );
-            Assert.All(commands, command => Assert.True(command.ExitCode == 0, command.Errors));
+        string[] urls = ["--rpc-url", chain.Options.RpcUrl.ToString(), "--facilitator-url", facilitator.Url.ToString()];
+        var commands = await Task.WhenAll(
+            Cli.RunAsync(null, ["wallet", "payout", Hex.Encode(Payout), "--data", GetData("seller"), .. urls]),
+            Cli.RunAsync(null, ["wallet", "fund", "--data", GetData("buyer"), .. urls])
+        );
+        Assert.All(commands, command => Assert.True(command.ExitCode == 0, command.Errors));
 
-            await CallThroughMcpAsync(await OfferAsync(seller, tool));
+        await CallThroughMcpAsync(await OfferAsync(seller, tool));
 
-            await ChildPeers.UntilAsync(
-                "the idle channel is paid out and refunded",
-                async () => await chain.TokensOfAsync(Payout) + await chain.TokensOfAsync(wallet) == FundsMicro,
-                ("seller", seller),
-                ("buyer", buyer)
-            );
-        }
-        finally
-        {
-            await stopMining.CancelAsync();
-            await mining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        await ChildPeers.UntilAsync(
+            "the idle channel is paid out and refunded",
+            async () => await chain.TokensOfAsync(Payout) + await chain.TokensOfAsync(wallet) == FundsMicro,
+            ("seller", seller),
+            ("buyer", buyer)
+        );
 
         Assert.Equal((Calls, Calls * PriceMicro), (tool.Served, (ulong)await chain.TokensOfAsync(Payout)));
 
         // The deposit starts at 20 calls and grows with use, which takes up to four additional top-ups.
         Assert.InRange(await CountTransactionsAsync(chain, firstBlock), 3, 5 + 4);
-    }
-
-    // The default configuration waits for confirmations, so the chain must keep producing blocks.
-    private static async Task MineAsync(LocalChain chain, CancellationToken cancellationToken)
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while (await timer.WaitForNextTickAsync(cancellationToken))
-        {
-            await chain.MineAsync();
-        }
     }
 
     private static async Task<int> CountTransactionsAsync(LocalChain chain, ulong firstBlock)

@@ -68,7 +68,7 @@ public sealed class ChainActorTests
     public async Task Same_transaction_is_rebroadcast_after_a_restart()
     {
         await using var on = await StartAsync(confirmations: 0);
-        await on.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.Chain.HoldTransactionsAsync();
         await on.SubmitAsync("a");
         var hash = (
             await Eventually.PollAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
@@ -88,7 +88,7 @@ public sealed class ChainActorTests
     public async Task Underpriced_transaction_is_replaced_with_the_same_nonce()
     {
         await using var on = await StartAsync(confirmations: 0, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(100) });
-        await on.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.Chain.HoldTransactionsAsync();
         await on.SubmitAsync("a");
         var hash = (
             await Eventually.PollAsync(() => on.AskAsync<ChainIntentView>(new ChainCommands.Get("a")), view => view.TransactionHash is not null)
@@ -104,10 +104,11 @@ public sealed class ChainActorTests
     public async Task Transaction_dropped_by_a_reorg_is_resent()
     {
         await using var on = await StartAsync(confirmations: 4);
+        await on.Chain.Proxy.PauseBlocksAsync();
         await on.Chain.MineAsync(5);
         await on.SubmitAsync("a");
         await Eventually.TrueAsync(async () => await on.MintedAsync() == 1);
-        await on.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.Chain.HoldTransactionsAsync();
         await on.Chain.CallRpcAsync("anvil_reorg", 2, Array.Empty<object>());
         var pending = await on.AskAsync<ChainIntentView>(new ChainCommands.Get("a"));
         Assert.Equal(ChainIntentStatus.Pending, pending.Status);

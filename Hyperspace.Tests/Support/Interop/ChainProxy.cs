@@ -79,7 +79,11 @@ internal sealed class ChainProxy(Process node, Uri url) : IAsyncDisposable
     }
 
     /// <summary>Changes limits. Disposing the result restores the previous limits, which a test on a shared chain must do.</summary>
-    public async Task<IAsyncDisposable> SetLimitsAsync(ProxyLimits changes) => new Restorer(this, await ControlAsync<ProxyLimits>("limits", changes));
+    public async Task<IAsyncDisposable> SetLimitsAsync(ProxyLimits changes)
+    {
+        var previous = await ControlAsync<ProxyLimits>("limits", changes);
+        return new Restorer(() => SetLimitsAsync(previous));
+    }
 
     /// <summary>Stops the empty blocks until the result is disposed. Transactions are still mined immediately, and the lagging server catches up.</summary>
     public Task<IAsyncDisposable> PauseBlocksAsync() => SetLimitsAsync(new(BlockMs: 0));
@@ -108,9 +112,10 @@ internal sealed class ChainProxy(Process node, Uri url) : IAsyncDisposable
         using var response = await Http.PostAsJsonAsync(new Uri(url, $"proxy/{name}"), argument, Json);
         return (await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<T>(Json))!;
     }
+}
 
-    private sealed class Restorer(ChainProxy proxy, ProxyLimits previous) : IAsyncDisposable
-    {
-        public async ValueTask DisposeAsync() => await proxy.SetLimitsAsync(previous);
-    }
+/// <summary>Undoes a change to a test chain when it is disposed.</summary>
+internal sealed class Restorer(Func<Task> restore) : IAsyncDisposable
+{
+    public async ValueTask DisposeAsync() => await restore();
 }

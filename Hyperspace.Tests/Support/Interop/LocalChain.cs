@@ -216,6 +216,18 @@ internal sealed partial class LocalChain : IAsyncDisposable
     /// <summary>Mines blocks that count as confirmations. On Base's chain IDs, each block therefore advances the chain's clock by two seconds.</summary>
     public Task MineAsync(int blocks = 1) => CallRpcAsync("anvil_mine", RpcValue.Format((ulong)blocks), Options.ChainId is 8453 or 84532 ? "0x2" : "0x0");
 
+    /// <summary>Stops all mining until the result is disposed. Transactions stay pending until the test calls <see cref="MineAsync"/>.</summary>
+    public async Task<IAsyncDisposable> HoldTransactionsAsync()
+    {
+        var paused = await Proxy.PauseBlocksAsync();
+        await CallRpcAsync("evm_setAutomine", false);
+        return new Restorer(async () =>
+        {
+            await CallRpcAsync("evm_setAutomine", true);
+            await paused.DisposeAsync();
+        });
+    }
+
     /// <summary>Returns the timestamp of the latest block, in Unix seconds.</summary>
     public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await CallRpcAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
 

@@ -205,6 +205,7 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
         Assert.False(await NotifyAsync("a", diverted));
         await Assert.ThrowsAsync<RpcException>(() => NotifyAsync("a", diverted, new(quoted) { Address = ByteString.CopyFrom(elsewhere) }));
 
+        await using var paused = await _chain.Proxy.PauseBlocksAsync();
         var paid = await TransferAsync(_payout, TransferNonces.ForDebt(_debtor.Id, _creditor.Id, "b"));
         ChangePayout(confirmations: 1);
         Assert.False(await NotifyAsync("b", paid));

@@ -83,6 +83,8 @@ public sealed partial class EscrowOperationTests
     public async Task False_block_height_blocks_reads_only_for_a_limited_time()
     {
         var (chain, time, isLying) = (await fixture.ChainAsync(), new ShiftedTime(), true);
+        await using var paused = await chain.Proxy.PauseBlocksAsync();
+        await chain.Proxy.SyncAsync();
         await using var node = await StartNodeAsync(
             (method, result) => isLying && method == "eth_getBlockByNumber" ? With(result!, "number", "0xffffff") : result
         );
@@ -163,6 +165,7 @@ public sealed partial class EscrowOperationTests
     {
         var (chain, url) = (await fixture.ChainAsync(), usesFacilitator ? (await fixture.FacilitatorAsync()).Url : null);
         await using var peer = await StartAsync(chain, hasGas: !usesFacilitator, configure: c => c with { FacilitatorUrl = url, Confirmations = 3 });
+        await using var paused = await chain.Proxy.PauseBlocksAsync();
         await chain.MineAsync(3);
         var (channel, fork) = (peer.Propose(peer), await chain.CallRpcAsync("evm_snapshot"));
         var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -202,8 +205,12 @@ public sealed partial class EscrowOperationTests
             {
                 using var response = await Http.PostAsJsonAsync(url, request);
                 var reply = (await response.Content.ReadFromJsonAsync<JsonObject>())!;
-                reply["result"] = change((string)request["method"]!, reply["result"]?.DeepClone());
-                return reply;
+                if (reply["result"] is { } result)
+                {
+                    reply["result"] = change((string)request["method"]!, result.DeepClone());
+                }
+
+                return Results.Json(reply, statusCode: (int)response.StatusCode);
             }));
     }
 }

@@ -115,6 +115,7 @@ public sealed partial class EscrowOperationTests(BaseChainFixture fixture) : ICl
         await using var buyer = await StartAsync(chain, hasGas: true);
         await using var seller = await StartAsync(chain, hasGas: true, configure: c => c with { Confirmations = 3 });
         var channel = await buyer.FundAsync(seller);
+        await using var paused = await chain.Proxy.PauseBlocksAsync();
         await chain.MineAsync(3);
         await CompleteAsync(() => buyer.Escrow.DepositAsync(channel, Deposit, Deposit + 1, uint.MaxValue));
 

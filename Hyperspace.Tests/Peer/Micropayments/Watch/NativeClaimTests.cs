@@ -58,7 +58,7 @@ public sealed class NativeClaimTests
     {
         await using var on = await Payee.StartAsync("pending");
         Task<ulong> CountTransactionsAsync() => on.Channel.Chain.Node.GetTransactionCountAsync(on.Wallet.Address, pending: true, default);
-        await on.Channel.Chain.CallRpcAsync("evm_setAutomine", false);
+        await on.Channel.Chain.HoldTransactionsAsync();
         await on.SubmitVoucherAsync(700);
         await Eventually.TrueAsync(async () => await CountTransactionsAsync() == 1);
 
