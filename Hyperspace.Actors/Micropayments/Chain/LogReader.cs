@@ -43,6 +43,7 @@ internal sealed class LogReader(IEvmNode node, TimeProvider time)
 {
     private const ulong MaxPageBlocks = 2000;
     private const int MaxRecentPages = 32;
+    private const int LaggingPages = 2;
 
     // Limits change, and a failure can have had another cause.
     private static readonly TimeSpan RefusalLifetime = TimeSpan.FromMinutes(10);
@@ -57,12 +58,29 @@ internal sealed class LogReader(IEvmNode node, TimeProvider time)
     public IAsyncEnumerable<EvmLog> SearchBackwardAsync(LogFilter filter, ulong first, ulong last, CancellationToken cancellationToken = default) =>
         ReadPagesAsync(filter, first, last, isBackward: true, cancellationToken).SelectMany(page => page);
 
-    /// <summary>Returns the newest matching log within a few pages up to a block, or null. Use it only for a log that no payment depends on.</summary>
-    public async Task<EvmLog?> FindRecentAsync(LogFilter filter, ulong last, CancellationToken cancellationToken = default) =>
-        await ReadPagesAsync(filter, 0, last, isBackward: true, cancellationToken)
-            .Take(MaxRecentPages)
-            .SelectMany(page => page)
-            .FirstOrDefaultAsync(cancellationToken);
+    /// <summary>
+    /// Returns the newest log that the chain's state implies, but searches only the last few pages of a range. Use it only for a log that no payment depends on.
+    /// </summary>
+    /// <exception cref="IOException">The node failed, or does not show such a log.</exception>
+    public async Task<EvmLog> FindRecentAsync(LogFilter filter, ulong first, ulong last, Func<EvmLog, bool>? isMatch = null)
+    {
+        return await FindAsync(MaxRecentPages) ?? await ExpectAsync(() => FindAsync(LaggingPages));
+
+        ValueTask<EvmLog?> FindAsync(int pages) =>
+            ReadPagesAsync(filter, first, last, isBackward: true, default).Take(pages).SelectMany(page => page).FirstOrDefaultAsync(isMatch ?? (_ => true));
+    }
+
+    /// <summary>Returns the oldest log of a range, in which the chain's state implies one.</summary>
+    /// <exception cref="IOException">The node failed, or does not show such a log.</exception>
+    public Task<EvmLog> FindFirstAsync(LogFilter filter, ulong first, ulong last, CancellationToken cancellationToken = default) =>
+        ExpectAsync(() => SearchForwardAsync(filter, first, last, cancellationToken).FirstOrDefaultAsync(cancellationToken), cancellationToken);
+
+    private static Task<EvmLog> ExpectAsync(Func<ValueTask<EvmLog?>> search, CancellationToken cancellationToken = default) =>
+        NodeRetries.WhileBehindAsync(
+            async () =>
+                await search() ?? throw new NodeBehindException("The node has no log of a transaction that it has executed. Check rpcUrl in chains.json."),
+            cancellationToken
+        );
 
     private async IAsyncEnumerable<List<EvmLog>> ReadPagesAsync(
         LogFilter filter,

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -12,6 +13,7 @@ internal sealed partial class BatchEscrow
     private async Task<(EscrowResult Result, bool HasNoRoute)> ExecuteAsync(BatchOperation operation, bool isPeerOnly = false)
     {
         var started = _services.Time.GetTimestamp();
+        (BatchStep Step, ulong Block)? first = null;
         try
         {
             while (true)
@@ -26,10 +28,11 @@ internal sealed partial class BatchEscrow
 
                 if (step.Result is not null)
                 {
-                    var hash = await FindTransactionAsync(operation, block).ConfigureAwait(false);
+                    var hash = await FindTransactionAsync(operation, first?.Step.Calls, first?.Block + 1 ?? 0, state).ConfigureAwait(false);
                     return (new EscrowResult(Refusal: null, hash), HasNoRoute: false);
                 }
 
+                first ??= (step, block.Number);
                 if (_services.Time.GetElapsedTime(started) >= _services.Timeouts.Operation)
                 {
                     var pending = EscrowResult.Pending($"The {operation.Name} is not confirmed on chain {Chain.ChainId} yet. The peer keeps checking.");
@@ -86,13 +89,29 @@ internal sealed partial class BatchEscrow
     }
 
     /// <summary>Returns the hash of the transaction that moved an operation's tokens, or null if the node's recent logs do not show it.</summary>
-    private async Task<string?> FindTransactionAsync(BatchOperation operation, EvmBlock block)
+    /// <param name="operation">The completed operation.</param>
+    /// <param name="calls">The calls that were still needed before the first block, or null if they are unknown.</param>
+    /// <param name="first">The first block that can hold the transaction.</param>
+    /// <param name="state">The confirmed state that shows the operation as completed.</param>
+    private async Task<string?> FindTransactionAsync(BatchOperation operation, BatchCalls? calls, ulong first, BatchState state)
     {
-        var terms = operation.Terms;
-        var id = Hex.Encode(ChannelIds.Compute(terms));
+        var (terms, last) = (operation.Terms, state.First.BlockNumber);
+        var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
+        var payout = new LogFilter(Address, EscrowEvents.Settled, LogFilter.Address(terms.Receiver.Memory), LogFilter.Address(terms.Token.Memory));
+        var filter = operation switch
+        {
+            BatchOperation.Deposit deposit => AuthorizationLogs.Used(Chain.Token.Address, terms.Payer.Memory, deposit.Nonce),
+            BatchOperation.StartWithdrawal => new(Address, EscrowEvents.WithdrawInitiated, ids),
+            BatchOperation.FinishWithdrawal => new(Address, EscrowEvents.WithdrawFinalized, ids),
+            _ when calls is { Settle: true } => payout,
+            _ when calls is not null || operation is BatchOperation.Payout { Claims: [{ TotalMicro: 0 }] } => new(Address, EscrowEvents.Refunded, ids),
+            _ => new(Address, EscrowEvents.Claimed, ids),
+        };
         try
         {
-            return (await FindLogAsync())?.Transaction;
+            var isClaim = Equals(filter.Topics[0], EscrowEvents.Claimed);
+            var log = await _node.Logs.FindRecentAsync(filter, first, last, isClaim ? IsLatestClaim : null).ConfigureAwait(false);
+            return (isClaim ? await _node.Logs.FindFirstAsync(payout, log.Block, last).ConfigureAwait(false) : log).Transaction;
         }
         catch (IOException)
         {
@@ -100,30 +119,7 @@ internal sealed partial class BatchEscrow
             return null;
         }
 
-        async Task<EvmLog?> FindLogAsync() =>
-            operation switch
-            {
-                BatchOperation.Deposit deposit => await FindAsync(AuthorizationLogs.Used(Chain.Token.Address, terms.Payer.Memory, deposit.Nonce)),
-                BatchOperation.StartWithdrawal => await FindAsync(new(Address, LogFilter.Event("WithdrawInitiated(bytes32,uint128,uint40)"), id)),
-                BatchOperation.FinishWithdrawal => await FindAsync(new(Address, LogFilter.Event("WithdrawFinalized(bytes32,address,uint128)"), id)),
-                BatchOperation.Payout { Refunds: true } => await FindPayoutAsync()
-                    ?? await FindAsync(new(Address, LogFilter.Event("Refunded(bytes32,address,uint128)"), id)),
-                _ => await FindPayoutAsync(),
-            };
-
-        async Task<EvmLog?> FindPayoutAsync()
-        {
-            var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
-            if (await FindAsync(new(Address, [LogFilter.Event("Claimed(bytes32,address,uint128,uint128)"), ids])) is not { } claimed)
-            {
-                return null;
-            }
-
-            var settled = LogFilter.Event("Settled(address,address,address,uint128)");
-            var filter = new LogFilter(Address, settled, LogFilter.Address(terms.Receiver.Memory), LogFilter.Address(terms.Token.Memory));
-            return await _node.Logs.SearchForwardAsync(filter, claimed.Block, block.Number).FirstOrDefaultAsync();
-        }
-
-        Task<EvmLog?> FindAsync(LogFilter filter) => _node.Logs.FindRecentAsync(filter, block.Number);
+        // The log ends with the channel's new total. A lagging server shows only earlier claims.
+        bool IsLatestClaim(EvmLog log) => state.Channels.Any(channel => log.Data.EndsWith($"{channel.Settled:x64}", StringComparison.Ordinal));
     }
 }

@@ -41,6 +41,16 @@ public static class EscrowDeployment
         using var node = new EvmRpc(chain, RpcTimeout);
         try
         {
+            // The estimate reverts if the escrow exists, and a lagging server may have denied that.
+            return await NodeRetries.WhileBehindAsync(ReadAsync, cancellationToken);
+        }
+        catch (IOException e)
+        {
+            return Refuse(ErrorCodes.PeerUnreachable, e.Message);
+        }
+
+        async Task<DeploymentPlan> ReadAsync()
+        {
             if (await HasCodeAsync(node, Address, cancellationToken))
             {
                 return await new EvmChainReader(chain, node).CheckEscrowAsync(Address, VoucherDomain.Native, cancellationToken) is { } difference
@@ -57,7 +67,7 @@ public static class EscrowDeployment
                 );
             }
 
-            var gas = await node.EstimateGasAsync(wallet, DeployerAddress, CallData, cancellationToken);
+            var gas = await EstimateAsync();
             var price = await node.GetGasPriceAsync(cancellationToken);
             var l1Fee = await GasFunds.GetL1FeeAsync(node, CallData.Length, cancellationToken);
             return await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, price, cancellationToken, CallData.Length) is null
@@ -68,9 +78,17 @@ public static class EscrowDeployment
                         + $"{Hex.Checksummed(wallet.Span)} on chain {chain.ChainId} ({chain.Name}), then try again."
                 );
         }
-        catch (IOException e)
+
+        async Task<ulong> EstimateAsync()
         {
-            return Refuse(ErrorCodes.PeerUnreachable, e.Message);
+            try
+            {
+                return await node.EstimateGasAsync(wallet, DeployerAddress, CallData, cancellationToken);
+            }
+            catch (EvmRpcException e) when (e.IsRevert)
+            {
+                throw new NodeBehindException($"The deployment would fail: {e.Message}.");
+            }
         }
     }
 

@@ -128,8 +128,8 @@ internal sealed class PayerServices(
     // Both escrows index events by channel ID. The payee's node may be ahead of this peer's, so the search includes unconfirmed blocks.
     private static async Task<string?> FindTransactionAsync(IEvmNode node, ChannelTerms terms)
     {
-        var filter = new LogFilter(terms.Escrow.Memory, null, Hex.Encode(ChannelIds.Compute(terms)));
-        return (await node.Logs.FindRecentAsync(filter, await node.GetBlockNumberAsync(CancellationToken.None)))?.Transaction;
+        var filter = new LogFilter(terms.Escrow.Memory, EscrowEvents.Closing, Hex.Encode(ChannelIds.Compute(terms)));
+        return (await node.Logs.FindRecentAsync(filter, 0, await node.GetBlockNumberAsync(CancellationToken.None))).Transaction;
     }
 
     private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(ChannelTerms terms)

@@ -27,9 +27,7 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token, Ev
     {
         var filter = AuthorizationLogs.Used(token, from, Hex.Parse(transfer.Nonce));
         var last = await node.Confirmed.FindLastAsync(transfer.ValidBefore, confirmed, cancellationToken);
-        var log = await node.Logs.SearchForwardAsync(filter, transfer.FirstBlock, last, cancellationToken).FirstOrDefaultAsync(cancellationToken);
-        return log?.Transaction
-            ?? throw new IOException("The token reports the transfer as executed, but the node has no log of it. Check rpcUrl in chains.json.");
+        return (await node.Logs.FindFirstAsync(filter, transfer.FirstBlock, last, cancellationToken)).Transaction;
     }
 
     /// <summary>

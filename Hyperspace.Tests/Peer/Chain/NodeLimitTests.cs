@@ -110,7 +110,7 @@ public sealed class NodeLimitTests
         await using var node = await StandIn.StartAsync();
         node.Refuse = (method, _) => method == "eth_getLogs" ? Results.Text("""{"error":{"code":-32601,"message":"method not found"}}""") : null;
 
-        var failure = await Assert.ThrowsAsync<IOException>(() => node.Rpc.Logs.FindRecentAsync(AnyLog, node.Head));
+        var failure = await Assert.ThrowsAsync<IOException>(() => node.Rpc.Logs.FindRecentAsync(AnyLog, 0, node.Head));
 
         Assert.Matches("method not found.*rpcUrl", failure.Message);
     }
