@@ -6,7 +6,11 @@ namespace Hyperspace.Host.Cli.Common;
 internal static partial class PasswordRedactor
 {
     /// <summary>Returns the text with each password and secret key replaced by asterisks.</summary>
-    public static string Redact(string text) => SecretPattern().Replace(text, "***");
+    public static string Redact(string text) => SecretPattern().Replace(ParameterPattern().Replace(text, "***"), "***");
+
+    // A secret among libpq's parameters. It is replaced first, because an @ in it would look like the end of a password.
+    [GeneratedRegex(@"(?<=\b(password|sslpassword|oauth_client_secret|scram_client_key|scram_server_key)=)[^&\r\n]+", RegexOptions.IgnoreCase)]
+    private static partial Regex ParameterPattern();
 
     [GeneratedRegex(
         """

@@ -14,6 +14,11 @@ internal static class ClusterAddress
     /// </summary>
     public static ClusterEndpoint FromDatabaseRoute(DatabaseUrl database)
     {
+        if (database.UsesSocket)
+        {
+            return FromLocalAddress(IPAddress.Loopback);
+        }
+
         try
         {
             // Connecting a UDP socket sends nothing. The operating system only looks up the route.

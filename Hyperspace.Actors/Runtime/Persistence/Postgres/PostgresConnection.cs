@@ -24,36 +24,20 @@ internal static class PostgresConnection
     /// </summary>
     /// <param name="url">The URL of the database.</param>
     /// <param name="isPooled">Whether to use the connection pool. Pass false for a connection that holds a lock, so that closing it ends the session.</param>
-    /// <param name="timeoutSeconds">The connection timeout, in seconds.</param>
-    /// <param name="applicationName">The application name that the server shows for the connection.</param>
+    /// <param name="timeoutSeconds">The connection timeout, in seconds. The URL can extend it.</param>
+    /// <param name="applicationName">The application name that the server shows for the connection, or null for the URL's.</param>
     /// <param name="term">The election term that the connection writes in. The journal tables reject writes without the current term.</param>
-    public static string BuildConnectionString(
-        DatabaseUrl url,
-        bool isPooled = true,
-        int timeoutSeconds = 5,
-        string applicationName = "hyperspace",
-        long term = -1
-    )
+    public static string BuildConnectionString(DatabaseUrl url, bool isPooled = true, int timeoutSeconds = 5, string? applicationName = null, long term = -1)
     {
-        var settings = new NpgsqlConnectionStringBuilder
-        {
-            Host = url.Host,
-            Port = url.Port,
-            Database = url.Name,
-            Username = url.User ?? Environment.UserName,
-            Password = url.Password,
-            RootCertificate = url.SslRootCertificate,
-            ApplicationName = applicationName,
-            Timeout = timeoutSeconds,
-            CommandTimeout = 15,
-            Pooling = isPooled,
+        var settings = PostgresSettings.From(url);
+        settings.ApplicationName = applicationName ?? settings.ApplicationName ?? "hyperspace";
+        settings.Timeout = Math.Max(settings.Timeout, timeoutSeconds);
+        settings.CommandTimeout = 15;
+        settings.Pooling = isPooled;
 
-            // A server or a role may be tuned to acknowledge commits before they are on disk.
-            Options = $"-c synchronous_commit=on -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}",
-
-            // TLS encrypts the connection. Trying Kerberos first prints an error wherever its library is missing, as in the Docker image.
-            GssEncryptionMode = GssEncryptionMode.Disable,
-        };
+        // A server, a role or the URL may be tuned to acknowledge commits before they are on disk. The last value of an option applies.
+        var options = $"-c synchronous_commit=on -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}";
+        settings.Options = $"{settings.Options} {options}".TrimStart();
         if (isPooled)
         {
             // No statement leaves session state that affects the next one, so skip the reset.
@@ -61,11 +45,6 @@ internal static class PostgresConnection
             settings.NoResetOnClose = true;
             settings.MaxAutoPrepare = 64;
             settings.AutoPrepareMinUsages = 2;
-        }
-
-        if (url.SslMode is { } mode)
-        {
-            settings.SslMode = Enum.Parse<SslMode>(mode.Replace("-", ""), ignoreCase: true);
         }
 
         return settings.ToString();
@@ -204,7 +183,7 @@ internal static class PostgresConnection
                 PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } error =>
                     $"The database user is not allowed to create tables in {url}: {error.MessageText}. Make the user the owner of the database.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
-                _ => $"Cannot connect to the database {url}. Check that the server is running and that the URL's host, port and sslmode match it. "
+                _ => $"Cannot connect to the database {url}. Check that the server is running and that the URL's host, port and security parameters match it. "
                     + $"Reason: {e.GetBaseException().Message.TrimEnd('.')}.",
             },
             e
