@@ -19,7 +19,12 @@ internal static class BuiltinExtensions
             .AddSingleton<IBuiltinTool, DocsSearchTool>()
             .AddSingleton<IBuiltinTool, DocsReadTool>()
             .AddAlias<IBuiltinTool, FetchPageTool>()
-            .AddSingleton<IBuiltinTool>(s => new WebResearchTool(s.GetRequiredService<FetchPageTool>(), options.LocalTools?.Search))
+            .AddSingleton<IBuiltinTool>(s => new WebResearchTool(
+                s.GetRequiredService<FetchPageTool>(),
+                options.LocalTools?.Search,
+                s.GetRequiredService<TimeProvider>(),
+                options.SearchContact
+            ))
             .AddSingleton<IBuiltinTool, CodeReviewTool>()
             .AddSingleton<IBuiltinTool, MemoryStorageTool>()
             .AddSingleton<BuiltinRunner>()

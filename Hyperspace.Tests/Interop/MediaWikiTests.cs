@@ -39,7 +39,7 @@ public sealed class MediaWikiTests : IDisposable
         try
         {
             using var pages = new FetchPageTool();
-            var tool = new WebResearchTool(pages, new Uri($"{url}/api.php"));
+            using var tool = new WebResearchTool(pages, new Uri($"{url}/api.php"), TimeProvider.System);
             var run = await Eventually.PollAsync(() => ResearchAsync(tool, "highest voucher"), run => run.Ok);
             Assert.Contains("the payee settles with the highest one that it holds. [1]", run.Content, StringComparison.Ordinal);
             Assert.EndsWith($"Sources:\n[1] Voucher: {url}/index.php/Voucher", run.Content, StringComparison.Ordinal);

@@ -104,7 +104,7 @@ public sealed record PeerOptions
     /// <summary>The extent to which this peer joins the public network. The default is <see cref="NetworkMode.Off"/>.</summary>
     public NetworkMode Network { get; init; } = NetworkMode.Off;
 
-    /// <summary>The multiaddrs of the public DHT's bootstrap nodes, or null for the built-in list.</summary>
+    /// <summary>The multiaddrs of the public DHT's bootstrap nodes, or null for the built-in list and, if it fails, the public sources.</summary>
     public IReadOnlyList<Multiaddr>? PublicBootstrap { get; init; }
 
     /// <summary>Whether every listen address is a loopback address. Such a peer does not contact other machines on its own initiative.</summary>
@@ -232,6 +232,9 @@ public sealed record PeerOptions
 
     /// <summary>The options for the distributed memory.</summary>
     public MemoryOptions Memory { get; init; } = new();
+
+    /// <summary>The owner's email address or URL, which <c>web-research</c> sends to its search server in the User-Agent header, or null.</summary>
+    public string? SearchContact { get; init; }
 
     /// <summary>The options for learning from local runs and from other peers' runs.</summary>
     public LearningOptions Learning { get; init; } = new();

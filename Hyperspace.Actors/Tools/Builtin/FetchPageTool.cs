@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.RateLimits;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -16,6 +17,21 @@ namespace Hyperspace.Actors.Tools.Builtin;
 /// <param name="Page">The page's readable content.</param>
 internal sealed record FetchedPage(Uri Url, ReadablePage Page);
 
+/// <summary>The result of a fetch.</summary>
+/// <param name="Page">The page, or null if the fetch failed.</param>
+/// <param name="Refusal">The failure, or null.</param>
+internal sealed record PageRead(FetchedPage? Page, Refusal? Refusal)
+{
+    /// <summary>Whether the server sent a response, of any status.</summary>
+    public bool HasResponse { get; init; }
+
+    /// <summary>Whether the server asked to repeat the request later.</summary>
+    public bool IsLimited { get; init; }
+
+    /// <summary>The response's <c>Retry-After</c>, or null.</summary>
+    public TimeSpan? RetryAfter { get; init; }
+}
+
 /// <summary>
 /// The built-in <c>fetch-page</c> tool. Fetches a page with GET and returns the page's readable text, title and links. The tool reads at most 5 MiB and follows
 /// at most 5 redirects. Private network addresses are allowed only with the setting <c>{"allowPrivate": true}</c>. Other built-in tools also use this type to
@@ -23,6 +39,7 @@ internal sealed record FetchedPage(Uri Url, ReadablePage Page);
 /// </summary>
 internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
 {
+    private const string UserAgent = "hyperspace-fetch-page/1";
     private const int MaxBytes = 5 * 1024 * 1024;
     private const int DefaultCharacters = 20_000;
     private const int MaxCharacters = 200_000;
@@ -80,17 +97,31 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     /// <param name="url">The URL to fetch.</param>
     /// <param name="allowPrivate">Whether the URL and its redirects may point to a private network.</param>
     /// <param name="cancellationToken">Cancels the fetch.</param>
-    public async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(Uri url, bool allowPrivate, CancellationToken cancellationToken)
+    public Task<PageRead> ReadAsync(Uri url, bool allowPrivate, CancellationToken cancellationToken) =>
+        // Some sites answer every program with status 429, so a page does not wait for the whole call.
+        ReadAsync(url, allowPrivate, UserAgent, MaxBusyWait, cancellationToken);
+
+    /// <summary>Fetches a page with one request, for a caller that identifies itself and waits for rate limits itself.</summary>
+    public Task<PageRead> ReadOnceAsync(Uri url, bool allowPrivate, string userAgent, CancellationToken cancellationToken) =>
+        ReadAsync(url, allowPrivate, userAgent, TimeSpan.Zero, cancellationToken);
+
+    private async Task<PageRead> ReadAsync(Uri url, bool allowPrivate, string userAgent, TimeSpan maxWait, CancellationToken cancellationToken)
     {
         using var timeout = new TimedCancellation(FetchTimeout, RealTime.Clock, cancellationToken);
-
-        // Some sites answer every program with status 429, so a page does not wait for the whole call.
-        using var limits = new RateLimitScope(MaxBusyWait, RealTime.Clock, timeout.Token);
+        using var limits = new RateLimitScope(maxWait, RealTime.Clock, timeout.Token);
         try
         {
             var client = allowPrivate ? _unrestricted.Value : _publicOnly.Value;
-            using var response = await client.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, timeout.Token).ConfigureAwait(false);
-            return await ReadAsync(response, timeout.Token).ConfigureAwait(false);
+            using var request = new HttpRequestMessage(HttpMethod.Get, url) { Headers = { { "User-Agent", userAgent } } };
+            using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token).ConfigureAwait(false);
+            var retryAfter = ProviderFault.ReadRetryAfter(response.Headers, RealTime.Clock);
+            return await ReadAsync(response, timeout.Token).ConfigureAwait(false) with
+            {
+                HasResponse = true,
+                IsLimited =
+                    limits is { HasFailed: true, Limit.IsBusy: true } || (response.StatusCode == HttpStatusCode.ServiceUnavailable && retryAfter is not null),
+                RetryAfter = retryAfter,
+            };
         }
         catch (HttpRequestException e)
         {
@@ -132,12 +163,11 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         // Do not send the caller's trace context to third-party sites.
         handler.ActivityHeadersPropagator = null;
         var client = new HttpClient(new RateLimitHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan };
-        client.DefaultRequestHeaders.UserAgent.ParseAdd("hyperspace-fetch-page/1");
         client.DefaultRequestHeaders.Accept.ParseAdd("text/html, application/xhtml+xml, text/plain;q=0.9, application/json;q=0.8");
         return client;
     }
 
-    private static async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    private static async Task<PageRead> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         var url = response.RequestMessage!.RequestUri!;
         var type = response.Content.Headers.ContentType?.MediaType ?? "text/plain";
@@ -166,10 +196,10 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         }
 
         var page = isHtml ? ReadablePage.FromHtml(text, url) : new ReadablePage("", text, []);
-        return (new FetchedPage(url, page), null);
+        return new(new FetchedPage(url, page), null);
     }
 
-    private static (FetchedPage? Page, Refusal? Refusal) Failed(string code, string message) => (null, new Refusal(code, message));
+    private static PageRead Failed(string code, string message) => new(null, new Refusal(code, message));
 
     private static ToolRunResult CreateResult(FetchedPage fetched, int maxCharacters)
     {

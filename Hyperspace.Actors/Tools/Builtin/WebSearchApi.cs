@@ -10,16 +10,55 @@ namespace Hyperspace.Actors.Tools.Builtin;
 /// <param name="Snippet">The excerpt from the search engine. May be empty.</param>
 internal sealed record SearchHit(string Title, Uri Url, string Snippet);
 
+/// <summary>The meaning of a search response.</summary>
+internal enum SearchOutcome
+{
+    /// <summary>The response has hits, or an error that another request cannot avoid.</summary>
+    Final,
+
+    /// <summary>No page matches.</summary>
+    Empty,
+
+    /// <summary>The server is busy.</summary>
+    Limited,
+
+    /// <summary>The search terms exceed the server's limit.</summary>
+    TooLong,
+}
+
 /// <summary>
 /// Builds search requests and parses their responses. Supports MediaWiki's action API (<c>api.php</c> with <c>generator=search</c>) and SearXNG with
 /// <c>format=json</c>.
 /// </summary>
 internal static class WebSearchApi
 {
+    /// <summary>Returns whether an endpoint is MediaWiki's action API.</summary>
+    public static bool IsMediaWiki(Uri endpoint) => endpoint.AbsolutePath.EndsWith("/api.php", StringComparison.Ordinal);
+
+    /// <summary>Returns the meaning of a response for the next request. MediaWiki reports its errors with status 200.</summary>
+    public static SearchOutcome Classify(string json)
+    {
+        try
+        {
+            using var document = StrictJson.Parse(json);
+            return document.RootElement.GetPropertyOrDefault("error").GetStringOrNull("code") switch
+            {
+                "ratelimited" or "maxlag" or "cirrussearch-too-busy-error" => SearchOutcome.Limited,
+                "cirrussearch-query-too-long" or "cirrussearch-query-too-long-with-exemptions" => SearchOutcome.TooLong,
+                _ => ParseResponse(json) is [] ? SearchOutcome.Empty : SearchOutcome.Final,
+            };
+        }
+        catch (Exception e) when (e is JsonException or InvalidDataException)
+        {
+            // The caller reports the error when it parses the final response.
+            return SearchOutcome.Final;
+        }
+    }
+
     /// <summary>Builds the request URL for a search.</summary>
     public static Uri BuildRequestUri(Uri endpoint, string query, int maxResults)
     {
-        var searchParameters = endpoint.AbsolutePath.EndsWith("/api.php", StringComparison.Ordinal)
+        var searchParameters = IsMediaWiki(endpoint)
             ? $"action=query&format=json&formatversion=2&generator=search&gsrwhat=text&gsrlimit={maxResults}"
                 + $"&prop=info&inprop=url&gsrsearch={Uri.EscapeDataString(query)}"
             : $"format=json&q={Uri.EscapeDataString(query)}";

@@ -147,7 +147,7 @@ internal static class PeerSettings
             "public-bootstrap",
             Addresses.StricterIfSet(),
             "",
-            "The multiaddr of a bootstrap node of the public DHT. Can be repeated (default: a built-in list)",
+            "The multiaddr of a bootstrap node of the public DHT. Can be repeated (default: a built-in list, then the public sources of IPFS)",
             (o, v) => o with { PublicBootstrap = v.Count > 0 ? v : null },
             shared: o => o.PublicBootstrap ?? []
         ),
@@ -370,6 +370,14 @@ internal static class PeerSettings
             "The search endpoint for the web-research tool: a MediaWiki api.php or SearXNG /search URL (default: Wikipedia)",
             (o, v) => o.LocalTools is null ? o : o with { LocalTools = o.LocalTools with { Search = v } },
             shared: o => o.LocalTools?.Search
+        ),
+        Define(
+            "search-contact",
+            Contact,
+            "",
+            "Your email address or URL, which web-research sends to the search server. Wikipedia allows more requests with one (default: none)",
+            (o, v) => o with { SearchContact = v },
+            shared: o => o.SearchContact
         ),
         Define(
             "akka-listen",

@@ -18,6 +18,7 @@ internal static class SettingTypes
     private const string Unlimited = "unlimited";
     private const int MaxStripeIdLength = 512;
     private const int MaxClusterNameLength = 64;
+    private const int MaxContactLength = 200;
     private const int MaxDurationDays = 30;
 
     public static SettingType<string> Text { get; } = new(v => v.Text);
@@ -88,6 +89,9 @@ internal static class SettingTypes
         );
 
     public static SettingType<DatabaseUrl?> PostgresUrl { get; } = new(ParsePostgresUrl);
+
+    /// <summary>An email address or URL for a User-Agent header.</summary>
+    public static SettingType<string?> Contact { get; } = new(ParseContact, contact => contact ?? "");
 
     public static SettingType<string> ClusterName { get; } = new(ParseClusterName);
 
@@ -285,6 +289,23 @@ internal static class SettingTypes
         }
 
         return url;
+    }
+
+    private static string? ParseContact(SettingValue value)
+    {
+        var text = value.Text;
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
+        var fitsHeader = text.Length <= MaxContactLength && text.All(c => c is > ' ' and <= '~' and not ('(' or ')' or '\\'));
+        var isContact = Uri.TryCreate(text, UriKind.Absolute, out var url)
+            ? url is { Scheme: "http" or "https", UserInfo: "" }
+            : System.Net.Mail.MailAddress.TryCreate(text, out _);
+        return fitsHeader && isContact
+            ? text
+            : throw value.Error($"invalid contact. Specify an email address or an http or https URL of at most {MaxContactLength} ASCII characters.");
     }
 
     private static string ParseClusterName(SettingValue value)

@@ -265,6 +265,7 @@ public sealed class SettingsPersistenceTests : IDisposable
             "local-tools" => ("none", "all"),
             "tool-folder" => (Data, _directory.FullName),
             "search-url" or "stripe-url" or "pay-url" => ("http://127.0.0.1:1/", "https://other.example/"),
+            "search-contact" => ("ada@example.org", "https://example.org/ada"),
             "akka-listen" or "pay-listen" => ("127.0.0.1:1", "0.0.0.0:1"),
             "stripe-key" => ("sk_s3cret", null),
             "stripe-payment-method" => ("pm_1", null),

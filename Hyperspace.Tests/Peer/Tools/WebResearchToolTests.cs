@@ -106,7 +106,7 @@ public sealed class WebResearchToolTests : IDisposable
         });
 
     private Task<ToolRunResult> RunAsync(Uri search, string query) =>
-        new WebResearchTool(_pages, search).RunAsync(
+        new WebResearchTool(_pages, search, TimeProvider.System).RunAsync(
             JsonSerializer.SerializeToElement(new { local = true }),
             JsonSerializer.SerializeToElement(new { query }),
             CancellationToken.None
