@@ -88,6 +88,21 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         ]);
     }
 
+    /// <summary>Dials some of the peers that a source at the given distance has listed. Returns the number that responded as DHT servers.</summary>
+    public async Task<int> JoinUntrustedAsync(IEnumerable<PeerAddresses> peers, AddressScope distance)
+    {
+        var errors = await Task.WhenAll(Sample(peers, MaxServersPerDial).Select(peer => TryJoinAsync(() => ConnectAsync(peer)))).ConfigureAwait(false);
+        return errors.Count(error => error is null);
+
+        async Task<PeerId> ConnectAsync(PeerAddresses peer)
+        {
+            var resolved = await Task.WhenAll(peer.Addresses.Select(a => _switch.Dials.ResolveUntrustedAsync(a.WithPeer(peer.Peer), _stopping)))
+                .ConfigureAwait(false);
+            _switch.AddAddresses(peer.Peer, resolved.SelectMany(found => found).Select(address => address.WithoutPeer()), distance);
+            return await _switch.ConnectAsync(peer with { Addresses = [] }, _stopping).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Walks to a random key. Returns the number of servers that responded.</summary>
     public async Task<int> ExploreAsync()
     {

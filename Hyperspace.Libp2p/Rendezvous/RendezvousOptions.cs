@@ -13,6 +13,9 @@ public sealed record RendezvousOptions
     /// <summary>The addresses of the DHT's bootstrap nodes.</summary>
     public required IReadOnlyList<Multiaddr> Bootstrap { get; init; }
 
+    /// <summary>The sources to query when no bootstrap node and no known server responds, or null for none.</summary>
+    public IBootstrapFallback? Fallback { get; init; }
+
     /// <summary>The protocol that a peer must report through Identify to count as a neighbor.</summary>
     public string NeighborProtocol { get; init; } = RpcService.ProtocolId;
 

@@ -276,15 +276,29 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
     {
         var errors = await _dht.BootstrapAsync(job.UsesList ? _options.Bootstrap : []).ConfigureAwait(false);
         var responded = errors.Count(error => error is null);
-        if (responded == 0 && Inspect().View.Servers == 0)
+        var sources = "";
+        if (IsAlone() && _options.Fallback is { } fallback)
+        {
+            sources = $"; no other source helped: {await fallback.FindAsync(peers => JoinAsync(peers, fallback.Distance), _stopped).ConfigureAwait(false)}";
+        }
+
+        if (IsAlone())
         {
             var firstError = errors.Length > 0 ? $": {errors[0]}" : "";
-            var detail = $"no DHT server responded ({errors.Length} tried){firstError}";
+            var detail = $"no DHT server responded ({errors.Length} tried){firstError}{sources}";
             LogOffline(IsOffline ? LogLevel.Debug : LogLevel.Information, detail);
             _switch.Connectivity.Record(ConnectivityStep.Bootstrap, succeeded: false, detail);
         }
 
         return responded;
+
+        bool IsAlone() => responded == 0 && Inspect().View.Servers == 0;
+
+        async Task JoinAsync(IReadOnlyList<PeerAddresses> peers, AddressScope distance)
+        {
+            var joined = await _dht.JoinUntrustedAsync(peers, distance).ConfigureAwait(false);
+            Interlocked.Add(ref responded, joined);
+        }
     }
 
     private async Task<int> AnnounceAsync(RendezvousJob.Announce job)

@@ -196,6 +196,15 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
     /// <summary>Discards the DNS servers and their cached answers.</summary>
     public void ResetDns() => _dns = null;
 
+    /// <summary>Expands an address like <see cref="ResolveAsync"/>, without trusting its records. The result can be empty.</summary>
+    /// <exception cref="IOException">DNS failed.</exception>
+    public async Task<IReadOnlyList<Multiaddr>> ResolveUntrustedAsync(Multiaddr address, CancellationToken cancellationToken) =>
+        DnsAddr.Is(address)
+            ? await DnsAddr
+                .ResolveAsync(address, options.LookUpTxt ?? Dns.LookUpTxtAsync, a => host.FindDialTransport(a) is not null, cancellationToken)
+                .ConfigureAwait(false)
+            : [address];
+
     /// <summary>
     /// Expands a <c>/dnsaddr</c> address into the addresses that this switch can dial, each with its peer id. Without <c>/p2p</c>, the result covers all the
     /// peers of the name. Any other address is returned unchanged. The name must come from the user, because its records are trusted.
@@ -213,8 +222,7 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         IReadOnlyList<Multiaddr> found;
         try
         {
-            var lookUp = options.LookUpTxt ?? Dns.LookUpTxtAsync;
-            found = await DnsAddr.ResolveAsync(address, lookUp, a => host.FindDialTransport(a) is not null, cancellationToken).ConfigureAwait(false);
+            found = await ResolveUntrustedAsync(address, cancellationToken).ConfigureAwait(false);
         }
         catch (IOException e)
         {

@@ -21,7 +21,9 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
         {
             if (!HasSucceeded(ConnectivityStep.Bootstrap))
             {
-                return FindFailure(ConnectivityStep.Dns, ConnectivityStep.Bootstrap);
+                // The bootstrap step also names the other sources that were tried.
+                var (dns, bootstrap) = (FindFailure(ConnectivityStep.Dns), FindFailure(ConnectivityStep.Bootstrap));
+                return dns is null || bootstrap is null ? dns ?? bootstrap : dns with { Detail = $"{dns.Detail}; {bootstrap.Detail}" };
             }
 
             if (FindFailure(ConnectivityStep.Reservation) is null)
@@ -97,14 +99,17 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
         var portName = port is null ? "this peer's listening port" : $"TCP port {port}";
         var forward = $"{enable}, or forward {portName} to this machine.";
         var ticketOption = suggestTicket ? "join a circle with a ticket, or " : "";
+        var otherWays =
+            $"Without the public sources, {ticketOption}run 'hyperspace connect' with another peer's address, or set HYPERSPACE_PUBLIC_BOOTSTRAP to "
+            + "any IPFS node that you can reach. Peers on one local network find each other without them.";
         return step switch
         {
             ConnectivityStep.Dns or ConnectivityStep.Bootstrap when options?.PublicBootstrap is not null =>
                 "Check the addresses and peer IDs in HYPERSPACE_PUBLIC_BOOTSTRAP, or remove the setting to use the built-in nodes, and restart the peer. "
-                    + "If the setting is correct, check that its nodes are running and that this machine is online.",
-            ConnectivityStep.Dns => "Check this machine's internet connection and DNS settings, or set HYPERSPACE_PUBLIC_BOOTSTRAP to nodes with IP addresses.",
-            ConnectivityStep.Bootstrap => "Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. If the bootstrap nodes are "
-                + $"down, {ticketOption}set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
+                    + "If the setting is correct, check that its nodes are running and that this machine is online. "
+                    + $"You can also {ticketOption}run 'hyperspace connect' with another peer's address.",
+            ConnectivityStep.Dns => $"Check this machine's internet connection and DNS settings. {otherWays}",
+            ConnectivityStep.Bootstrap => $"Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. {otherWays}",
             ConnectivityStep.Rendezvous => "The peer retries automatically. " + $"To connect now, {ticketOption}run 'hyperspace connect'.",
             ConnectivityStep.Mdns => "Allow multicast on UDP port 5353 in this machine's firewall.",
             ConnectivityStep.Reservation => $"{forward} Alternatively, start the peer with --relay and the address of a publicly reachable peer.",

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Network.Transport;
 /// <summary>Runs the <see cref="RendezvousService"/> if this peer joins the network, with the topics that its network mode allows.</summary>
 internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options, TimeProvider time, ILoggerFactory loggers) : IRendezvous, IHostedService
 {
-    /// <summary>The bootstrap nodes of the IPFS DHT, as published in kubo 0.40.</summary>
+    /// <summary>The bootstrap nodes of the IPFS DHT, as published in kubo 0.43.</summary>
     public static readonly IReadOnlyList<string> BuiltInBootstrap =
     [
         "/dnsaddr/bootstrap.libp2p.io/p2p/QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN",
@@ -35,6 +35,7 @@ internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options
             new RendezvousOptions
             {
                 Bootstrap = options.PublicBootstrap ?? [.. BuiltInBootstrap.Select(Multiaddr.Parse)],
+                Fallback = BootstrapSources.For(options, time, loggers.CreateLogger<BootstrapSources>()),
                 Store = new RoutingTableFile(options.DataDirectory, RoutingTableFile.PublicDhtFileName, options.Database),
             },
             time,

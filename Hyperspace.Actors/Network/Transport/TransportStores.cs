@@ -13,6 +13,7 @@ public static class TransportStores
             new DataFile(RelayUsageFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
             new DataFile(RoutingTableFile.FileName, DataFileUses.Local),
             new DataFile(RoutingTableFile.NetworkFileName, DataFileUses.Local),
+            new DataFile(BootstrapSources.FileName, DataFileUses.Local),
             new DataFile(RoutingTableFile.PublicDhtFileName, DataFileUses.Backup | DataFileUses.Failover)
         );
 }

@@ -52,6 +52,7 @@ internal static class StatusCommand
             .. findings.Where(finding => finding.Part == PeerDiagnosis.Sync).Select(finding => new Field("sync", $"{finding.Problem} {finding.Remedy}")),
             new("network", NetworkText.DescribeMode(info.Network)),
             new("reachable", NetworkText.DescribeReachability(info.Network)),
+            .. findings.Where(NetworkText.IsJoinFailure).Select(finding => new Field(finding.Part, $"{finding.Problem} {finding.Remedy}")),
             new("health", health.Status),
             .. DescribeParts(health),
             .. SummarizeFindings(findings),

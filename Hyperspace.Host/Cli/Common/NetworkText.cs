@@ -32,6 +32,9 @@ internal static class NetworkText
             _ => "not tested yet",
         };
 
+    /// <summary>Returns whether a finding explains why a way into the network has failed.</summary>
+    public static bool IsJoinFailure(Finding finding) => finding.Part is "DNS" or "bootstrap";
+
     /// <summary>Returns a warning if an invitation ticket with this peer's addresses would not work from another network, or null otherwise.</summary>
     public static string? GetTicketWarning(NetworkStatus network, IEnumerable<string> addresses)
     {

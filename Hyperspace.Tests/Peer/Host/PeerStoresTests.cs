@@ -95,7 +95,8 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Local,
         "data-version notices.txt config.json config.lock variables.json imported-runs network-notice practice mcp-install files-cache files-partial "
-            + "circle-sync exposures-version dht-peers network-dht-peers ledger-audit.db ledger-compaction.db api.sock api-url lock standing-by peer.log"
+            + "circle-sync exposures-version dht-peers network-dht-peers ipfs-autoconf.json ledger-audit.db ledger-compaction.db "
+            + "api.sock api-url lock standing-by peer.log"
     )]
     [InlineData(DataFileUses.Failover, "mcp-logins.json webhooks.json peers network-peers ipfs-servers relay-usage threads")]
     [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]
