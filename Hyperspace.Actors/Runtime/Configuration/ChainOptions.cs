@@ -41,6 +41,9 @@ public sealed record ChainOptions
     /// </summary>
     public Uri? FacilitatorUrl { get; init; }
 
+    /// <summary>The bearer token that is sent with every request to <see cref="FacilitatorUrl"/>, or null to send none. The token is a secret.</summary>
+    public string? FacilitatorToken { get; init; }
+
     /// <summary>The 20-byte address that receives this peer's earnings, or null to receive them in the peer's wallet.</summary>
     public ReadOnlyMemory<byte>? PayoutAddress { get; init; }
 
@@ -54,6 +57,9 @@ public sealed record ChainOptions
     /// The highest fee per gas that this peer will pay, in wei, even if the node suggests more. While network fees are higher than this, the transaction waits.
     /// </summary>
     public ulong MaxFeePerGasWei { get; init; } = 500_000_000_000;
+
+    /// <summary>Returns the chain's name. The other settings can hold secrets.</summary>
+    public override string ToString() => Name;
 }
 
 /// <summary>An ERC-20 token that supports EIP-3009 authorizations. The token has 6 decimals, so amounts are counted in millionths (micro-units).</summary>
