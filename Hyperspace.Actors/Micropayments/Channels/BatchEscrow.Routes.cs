@@ -101,7 +101,7 @@ internal sealed partial class BatchEscrow
             BatchOperation.Deposit deposit => deposit.Voucher ?? _signer.SignVoucher(calls.Terms, (ulong)state.First.Settled + 1),
             _ => ((BatchOperation.Payout)operation).Claims[0].Voucher,
         };
-        var reply = await BatchFacilitator.SendAsync(Chain, calls, voucher).ConfigureAwait(false);
+        var reply = await BatchFacilitator.SendAsync(Chain, calls, voucher, _services.Time).ConfigureAwait(false);
         return new Attempt(reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.", reply.MayHaveSubmitted);
     }
 

@@ -20,8 +20,9 @@ internal static class BatchFacilitator
     /// <param name="chain">A chain that has a facilitator.</param>
     /// <param name="calls">The signed calls.</param>
     /// <param name="voucher">The voucher that a facilitator requires with a deposit. It must exceed the channel's claimed total.</param>
-    public static Task<FacilitatorReply> SendAsync(ChainOptions chain, BatchCalls calls, Voucher? voucher) =>
-        FacilitatorClient.SettleAsync(chain.FacilitatorUrl!, ToPayload(calls, voucher), ToRequirements(chain, calls), CancellationToken.None);
+    /// <param name="time">The clock.</param>
+    public static Task<FacilitatorReply> SendAsync(ChainOptions chain, BatchCalls calls, Voucher? voucher, TimeProvider time) =>
+        new FacilitatorClient(chain, time).SettleAsync(ToPayload(calls, voucher), ToRequirements(chain, calls), CancellationToken.None);
 
     /// <summary>Converts the first transaction of the calls to an x402 payload.</summary>
     public static JsonObject ToPayload(BatchCalls calls, Voucher? voucher)

@@ -40,12 +40,12 @@ public static class ChainCheck
     /// <summary>Returns the problem with the chain's facilitator, or null if it supports the standard escrow or the chain has no facilitator.</summary>
     public static async Task<string?> CheckFacilitatorAsync(ChainOptions chain, CancellationToken cancellationToken)
     {
-        if (chain is not { FacilitatorUrl: { } url, UsesBatchEscrow: true })
+        if (chain is not { FacilitatorUrl: not null, UsesBatchEscrow: true })
         {
             return null;
         }
 
-        var supported = await FacilitatorClient.GetSupportedAsync(url, "batch-settlement", chain.ChainId, cancellationToken).ConfigureAwait(false);
-        return supported.Error;
+        var supported = await new FacilitatorClient(chain, RealTime.Clock).GetSupportedAsync(cancellationToken).ConfigureAwait(false);
+        return supported.Check(BatchContract.Scheme);
     }
 }

@@ -80,8 +80,8 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             return transfer;
         }
 
-        var error = chain.FacilitatorUrl is { } url
-            ? (await FacilitatorClient.GetSupportedAsync(url, Scheme, chain.ChainId, cancellationToken)).Error
+        var error = chain.FacilitatorUrl is not null
+            ? (await new FacilitatorClient(chain, time).GetSupportedAsync(cancellationToken)).Check(Scheme)
             : NoFacilitator;
         return error is null ? transfer : new Refusal(ErrorCodes.PaymentInsufficient, $"Nothing was sent. {DescribeNoRoute(chain, error)}");
     }
@@ -186,13 +186,12 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             var result = await submitter.RunAsync(intentId, chain.ChainId, chain.Token.Address, TokenCalls.TransferWithAuthorization(authorization, signature));
             problem = result.Refusal?.Message ?? "The node does not show the confirmed transaction yet.";
         }
-        else if (chain.FacilitatorUrl is { } url)
+        else if (chain.FacilitatorUrl is not null)
         {
             var token = chain.Token;
             var seconds = (ulong)WalletLimits.TransferLifetime.TotalSeconds;
             var terms = new X402Requirements(chain.ChainId, order.AmountMicro, token.Address, authorization.To, seconds, token.Name, token.Version);
-            var reply = await FacilitatorClient.SettleAsync(
-                url,
+            var reply = await new FacilitatorClient(chain, time).SettleAsync(
                 new SignedTransfer(authorization, signature).ToX402Payload(),
                 terms.ToJson(),
                 cancellationToken
