@@ -72,6 +72,12 @@ internal static class ToolsExtensions
             services.AddSingleton<InvocationRouter>();
         }
 
+        services.AddSingleton(s => new SalesCheck(
+            options,
+            s.GetRequiredService<Micropayments.Charge.PaymentRoutes>(),
+            s.GetRequiredService<ToolCatalog>(),
+            s.GetRequiredService<TimeProvider>()
+        ));
         if (options.Pay is { } pay)
         {
             services.AddSingleton(s => HttpShop.Create(s, pay));

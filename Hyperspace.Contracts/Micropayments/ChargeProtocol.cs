@@ -147,7 +147,7 @@ public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRef
 /// <param name="Payments">The number of stored authorizations. An authorization is stored until it can no longer be used.</param>
 /// <param name="Unsettled">The amount accepted but not yet settled on chain.</param>
 /// <param name="Settled">The total amount settled on chain.</param>
-/// <param name="Owed">The amount that could not be settled. The payer is not served while this amount is nonzero.</param>
+/// <param name="Owed">The amount that could not be settled. The payer is not served while it owes a part through its own fault.</param>
 public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed) : IChargeReply;
 
 /// <summary>

@@ -66,6 +66,9 @@ public sealed class ModelSales
         _traffic = traffic;
     }
 
+    /// <summary>The lowest cost of a completion, whose client can disconnect at any time.</summary>
+    internal static Amount MinCost => Amount.MicroUsdc(1);
+
     /// <summary>The models that are for sale, ordered by name.</summary>
     public IEnumerable<ModelOffer> Offers =>
         _host.Models.Select(model => model.Describe()).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
@@ -115,7 +118,7 @@ public sealed class ModelSales
         };
     }
 
-    private static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
+    internal static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
 
     private async Task<SaleResponse?> SellAsync(HttpShop shop, SaleRequest request, Quote? quote)
     {
@@ -131,7 +134,12 @@ public sealed class ModelSales
             IsPricedPerRequest = true,
             Fingerprint = fingerprint,
         };
-        var checkout = new Checkout(shop, request, quote is null ? null : new(request.Path, max, description, Digest: null) { IsMetered = true }, session);
+        var checkout = new Checkout(
+            shop,
+            request,
+            quote is null ? null : new(request.Path, max, description, Digest: null) { MinMicro = MinCost.MicroUnits },
+            session
+        );
         if (checkout.IsSession)
         {
             return await SellInSessionAsync(shop, checkout, quote, product, max).ConfigureAwait(false);

@@ -6,9 +6,15 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <summary>The part of the actor that submits payments to the blockchain when they are due for settlement.</summary>
 internal sealed partial class ChargeActor
 {
+    private readonly SettlementQueue _queue = new();
+
+    // The time at which the facilitator may have submitted each open payment.
+    private readonly Dictionary<string, DateTimeOffset> _sentAt = new(StringComparer.Ordinal);
+
     private void CheckSettlements()
     {
         var now = _time.GetUtcNow();
+        _queue.Tick();
         Settle(_state.GetDue(_options, now));
         foreach (var refunded in _state.GetAbandonedRefunds(now))
         {
@@ -18,20 +24,9 @@ internal sealed partial class ChargeActor
 
     private void Settle(IEnumerable<ChargePayment> payments)
     {
-        var written = payments.Where(payment => !_unpersistedServedIds.Contains(payment.Authorization.PaymentId));
-        foreach (var payment in written.OrderBy(p => p.Authorization.ValidBefore).ToList())
+        _queue.Add(payments.Where(payment => !_unpersistedServedIds.Contains(payment.Authorization.PaymentId)));
+        while (_queue.TryStart() is { } id)
         {
-            if (_settling.Count >= MaxSettling)
-            {
-                return;
-            }
-
-            var id = payment.Authorization.PaymentId;
-            if (!_settling.Add(id))
-            {
-                continue;
-            }
-
             if (_state.Submitted.Contains(id))
             {
                 Submit(id);
@@ -46,37 +41,70 @@ internal sealed partial class ChargeActor
 
     private void Submit(string id) =>
         _settler
-            .SettleAsync(_state.Payments[id])
-            .PipeTo(Self, success: view => new SettlementProgress(id, view, null), failure: e => new SettlementProgress(id, null, e.Message));
+            .AdvanceAsync(_state.Payments[id], _sentAt.TryGetValue(id, out var sentAt) ? sentAt : null)
+            .PipeTo(Self, success: step => new SettlementProgress(id, step), failure: e => new SettlementProgress(id, new SettlementStep.Stalled(e.Message)));
 
     private void OnSettlement(SettlementProgress progress)
     {
-        if (progress.Failure is not null)
+        var id = progress.PaymentId;
+        switch (progress.Step)
         {
-            Log.Warning("On-chain settlement of a payment from {0} did not complete; will retry: {1}", _state.PayerKey, progress.Failure);
-
-            // The payment keeps its slot for a while. Otherwise every sale would repeat all failed requests to the node and the facilitator.
-            Timers.StartSingleTimer(progress.PaymentId, new RetryAllowed(progress.PaymentId), 2 * _times.CheckInterval);
-            return;
+            case SettlementStep.Sent sent:
+                OnSent(id, sent);
+                return;
+            case SettlementStep.Stalled stalled:
+                Log.Warning("On-chain settlement of a payment from {0} did not complete; will retry: {1}", _state.PayerKey, stalled.Problem);
+                _queue.Postpone(id, hasFailed: true);
+                break;
+            case SettlementStep.Dropped:
+                _queue.Postpone(id, hasFailed: true);
+                ApplyAndPersist(new ChargeEvents.Retried(id));
+                break;
+            case SettlementStep.Observed observed when _state.Decide(id, observed.View, observed.IsExpired) is { } outcome:
+                OnOutcome(id, outcome);
+                break;
+            default:
+                // A pending transaction is not a failure. The next settlement check polls it again.
+                _queue.Postpone(id, hasFailed: false);
+                break;
         }
 
-        _settling.Remove(progress.PaymentId);
-        if (_state.Decide(progress.PaymentId, progress.View!) is not { } evt)
-        {
-            // A pending transaction is not a failure. The next settlement check polls it again.
-            return;
-        }
+        Settle([]);
+    }
 
-        if (evt is ChargeEvents.Failed failed)
+    // The payment keeps its slot for one look at the chain, which follows the write of a new hash.
+    private void OnSent(string id, SettlementStep.Sent sent)
+    {
+        _sentAt[id] = _time.GetUtcNow();
+        if (sent.TransactionHash is { } hash && hash != _state.Payments[id].TransactionHash)
+        {
+            ApplyAndPersist(new ChargeEvents.Broadcast(id, hash));
+        }
+        else
+        {
+            Submit(id);
+        }
+    }
+
+    private void OnOutcome(string id, object outcome)
+    {
+        if (outcome is ChargeEvents.Failed { IsDefault: true } failed)
         {
             Log.Warning("On-chain settlement of a payment from {0} failed; the amount is now owed by that payer: {1}", _state.PayerKey, failed.Reason);
         }
+        else if (outcome is ChargeEvents.Failed)
+        {
+            Log.Warning("A payment from {0} expired before this peer could collect it. The payer is still served. Run 'hyperspace doctor'.", _state.PayerKey);
+        }
 
-        ApplyAndPersist(evt);
+        _queue.Complete(id);
+        _sentAt.Remove(id);
+        ApplyAndPersist(outcome);
     }
 
     private void UpdateSettlementTimer()
     {
+        _settler.Routes?.SetUnsettled(_state.PayerKey, _state.Open.Count);
         if (_state.UnsettledMicro == 0)
         {
             Timers.Cancel(nameof(Tick));

@@ -9,7 +9,6 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
@@ -23,7 +22,6 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 {
     private const int MaxWaiting = 4096;
-    private const int MaxSettling = 64;
     private const int MinEventsPerSnapshot = 1000;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
@@ -37,7 +35,6 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ChargeTimeouts _times;
     private readonly ChargeSettler _settler;
-    private readonly HashSet<string> _settling = new(StringComparer.Ordinal);
 
     // Payments that wait until the payer is on the list of charged payers.
     private readonly Queue<(IActorRef Sender, ChargeCommands.Accept Accept)> _awaitingListing = new();
@@ -87,13 +84,13 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Command<ChargeCommands.GetUsage>(query => PersistAndReply(_state.Decide(query)));
         Command<ChargeCommands.Settle>(_ =>
         {
+            _queue.ResumePending();
             Settle(_state.GetSettleable(_time.GetUtcNow()));
             PersistAndReply(new ChargeDecision(null, _state.ToView()));
         });
         Command<Listed>(OnListed);
         Command<Tick>(_ => CheckSettlements());
         Command<SettlementProgress>(OnSettlement);
-        Command<RetryAllowed>(retry => _settling.Remove(retry.PaymentId));
         Command<ReceiveTimeout>(_ => PassivateIfIdle());
         Command<ChargedPayerListed>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Failed to remove {0} from the payer list: {1}", PersistenceId, refusal.Message));
@@ -184,7 +181,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
                 }
 
                 break;
-            case Refusal { Code: ErrorCodes.RateLimited } when _settling.Count < MaxSettling:
+            case Refusal { Code: ErrorCodes.RateLimited } when !_queue.HasBacklog:
                 Settle(_state.GetSettleable(now));
                 break;
         }
@@ -257,6 +254,10 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         {
             Submit(submitted.PaymentId);
         }
+        else if (evt is ChargeEvents.Broadcast broadcast)
+        {
+            Submit(broadcast.PaymentId);
+        }
 
         RecordTelemetry(evt);
         ChargeFaults.HitAfter(evt);
@@ -280,6 +281,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private void OnBatchPersisted(List<object> events)
     {
+        UpdateSettlementTimer();
         SendReplies();
         if (LastSequenceNr - _snapshotAt >= Math.Max(MinEventsPerSnapshot, _state.Payments.Count) && _nextBatchEvents.Count == 0)
         {
@@ -287,8 +289,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             SaveSnapshot(new ChargeSnapshot(_state));
         }
 
-        UpdateSettlementTimer();
-        if (_settling.Count < MaxSettling)
+        if (!_queue.HasBacklog)
         {
             Settle(_state.GetDueAfter(events, _options, _time.GetUtcNow()));
         }
@@ -344,9 +345,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private sealed record Listed(bool Ok);
 
-    private sealed record SettlementProgress(string PaymentId, ChainIntentView? View, string? Failure);
-
-    private sealed record RetryAllowed(string PaymentId);
+    private sealed record SettlementProgress(string PaymentId, SettlementStep Step);
 
     private sealed record Tick
     {

@@ -28,6 +28,9 @@ internal static class ChargeEvents
     /// <summary>A payment is about to be submitted to the chain, where anyone can read its authorization.</summary>
     public sealed record Submitted(string PaymentId);
 
+    /// <summary>The facilitator reported the transaction of a payment. Only the chain shows whether that transaction executed.</summary>
+    public sealed record Broadcast(string PaymentId, string TransactionHash);
+
     /// <summary>A payment was settled on chain.</summary>
     /// <param name="PaymentId">The payment ID.</param>
     /// <param name="TransactionHash">The transaction hash, in the form <c>0x…</c>.</param>
@@ -35,8 +38,21 @@ internal static class ChargeEvents
     public sealed record Settled(string PaymentId, string TransactionHash, string FeeWei);
 
     /// <summary>A payment could not be settled on chain, so the payer still owes the amount.</summary>
-    public sealed record Failed(string PaymentId, string Reason);
+    public sealed record Failed(string PaymentId, string Reason)
+    {
+        /// <summary>The reason of a payment that was not settled in time.</summary>
+        public const string ExpiredReason = "The authorization is expired.";
 
-    /// <summary>A failed settlement is being retried. A new request from the same payer triggers the retry.</summary>
+        // The second entry is the selector of Permit2's SignatureExpired(uint256).
+        private static readonly string[] LapseReasons = ["expired", "0xcd21db4f", "another program used its nonce"];
+
+        /// <summary>Whether the payer is known to have caused the failure. Events that predate this field have only their reason.</summary>
+        public bool IsDefault { get; init; }
+
+        /// <summary>Returns whether the payment failed only because this peer did not collect it in time.</summary>
+        public bool IsLapse() => !IsDefault && LapseReasons.Any(Reason.Contains);
+    }
+
+    /// <summary>A settlement starts again with a new transaction, because a payer with a debt sent a request or the wallet's transaction was dropped.</summary>
     public sealed record Retried(string PaymentId);
 }

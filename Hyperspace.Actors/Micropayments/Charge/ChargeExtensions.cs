@@ -43,7 +43,10 @@ public static class ChargeExtensions
                     var pay = options.Pay ?? new PayOptions { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
                     var time = resolver.GetService<TimeProvider>();
                     var wallet = resolver.GetService<PeerIdentity>()?.Wallet.Address ?? default;
-                    var settler = new ChargeSettler(resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), wallet, registry, timeouts, time);
+                    var settler = new ChargeSettler(resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), wallet, registry, timeouts, time)
+                    {
+                        Routes = resolver.GetService<PaymentRoutes>(),
+                    };
                     return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, timeouts, time, registry, settler));
                 },
                 EntityExtensions.CreateIdExtractor<IChargeMessage>(message => message.PayerKey.Value)

@@ -30,6 +30,7 @@ internal static class ChargeJournal
             .Map<ChargeEvents.Served, Journal.ChargeServed>("charge-served:1")
             .Map<ChargeEvents.Refunded, Journal.ChargeGivenBack>("charge-given-back:1")
             .Map<ChargeEvents.Submitted, Journal.ChargeSubmitted>("charge-submitted:1")
+            .Map<ChargeEvents.Broadcast, Journal.ChargeBroadcast>("charge-broadcast:1")
             .Map<ChargeEvents.Settled, Journal.ChargeSettled>("charge-settled:1")
             .Map<ChargeEvents.Failed, Journal.ChargeFailed>("charge-failed:1")
             .Map<ChargeEvents.Retried, Journal.ChargeRetried>("charge-retried:1")
@@ -59,6 +60,7 @@ internal static class ChargeJournal
         {
             PayerKey = snapshot.State.PayerKey.Value,
             SettledMicro = snapshot.State.SettledMicro,
+            LapsedMicro = snapshot.State.LapsedMicro,
             Submitted = { snapshot.State.Submitted.Order(StringComparer.Ordinal) },
             Payments = { snapshot.State.Payments.Values.Select(ToMessage) },
             Keys = { snapshot.State.Keys.OldestFirst.Select(k => new Journal.ChargeKey { IdempotencyKey = k.Key, PaymentId = k.Value }) },
@@ -79,6 +81,7 @@ internal static class ChargeJournal
                 UnsettledMicro = Sum(open),
                 UnsettledByToken = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
                 SettledMicro = m.SettledMicro,
+                LapsedMicro = m.LapsedMicro,
                 OwedMicro = Sum(payments.Where(p => p.Settlement == SettlementStatus.Failed)),
             }
         );

@@ -53,7 +53,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     public ulong SettledMicro { get; init; }
 
+    /// <summary>The total of the payments whose settlement failed, except for the lapsed ones.</summary>
     public ulong OwedMicro { get; init; }
+
+    /// <summary>The total of the payments that expired before this peer collected them.</summary>
+    public ulong LapsedMicro { get; init; }
 
     /// <summary>
     /// The payments for the requests that this process is currently serving. The set is deliberately not persisted. It is empty after a crash, which
@@ -98,7 +102,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                 );
             }
 
-            var isPublicOnChain = Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed;
+            var isPublicOnChain = Submitted.Contains(authorization.PaymentId) || known.Settlement is not (SettlementStatus.Open or SettlementStatus.Refunded);
             if (!accept.IsSecret && isPublicOnChain)
             {
                 return Refuse(
@@ -128,7 +132,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return Refuse(ErrorCodes.InvalidAmount, "The authorization has expired. Pay again using a new challenge.");
         }
 
-        if (OwedMicro > 0)
+        if (OwedMicro > 0 && Payments.Values.Any(payment => BlocksPayer(payment, now)))
         {
             return Refuse(
                 ErrorCodes.PayerOwes,
@@ -170,6 +174,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(accepted, new ChargeAccepted(PayerKey, authorization.PaymentId, IsDuplicate: false, WasServed: false));
     }
 
+    // An older snapshot lacks the cause of a failure. A payment that was ever retried failed while it was valid, and therefore not by expiring.
+    private static bool BlocksPayer(ChargePayment payment, DateTimeOffset now) =>
+        payment.Settlement == SettlementStatus.Failed && (payment.IsDefault || payment.Attempt > 0 || GetRemainingValidity(payment, now) > TimeSpan.Zero);
+
     private ChargeAccepted CreateRepeatedReply(ChargePayment payment, ChargeAuthorization retry) =>
         new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed)
         {
@@ -210,7 +218,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>Returns the event for a settlement's outcome, or null if the settlement is pending or its outcome was already recorded.</summary>
-    public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent)
+    /// <param name="paymentId">The payment ID.</param>
+    /// <param name="intent">The settlement's status.</param>
+    /// <param name="isExpired">Whether the settlement failed only because this peer did not submit it in time.</param>
+    public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent, bool isExpired = false)
     {
         if (!Payments.TryGetValue(paymentId, out var payment) || payment.Settlement != SettlementStatus.Open || intent.IntentId != payment.IntentId)
         {
@@ -223,7 +234,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
             Contracts.Chain.ChainIntentStatus.Reverted or Contracts.Chain.ChainIntentStatus.Rejected => new ChargeEvents.Failed(
                 paymentId,
                 intent.Error ?? intent.Status.ToString()
-            ),
+            )
+            {
+                IsDefault = !isExpired,
+            },
             _ => null,
         };
     }
@@ -240,7 +254,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     /// <summary>
     /// Returns the payments to settle now. Only payments for served requests are considered. If their total reaches the settlement threshold, all of them are
-    /// returned. Otherwise, only those that are old enough or about to expire are returned.
+    /// returned. Otherwise, only those that are already submitted, old enough or about to expire are returned.
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDue(PayOptions options, DateTimeOffset now)
     {
@@ -287,13 +301,18 @@ internal sealed record ChargeState(PayerKey PayerKey)
             ChargeEvents.Served e => ApplyServed(e),
             ChargeEvents.Refunded e => ApplyRefunded(e.PaymentId),
             ChargeEvents.Submitted e => this with { Submitted = Submitted.Add(e.PaymentId) },
+            ChargeEvents.Broadcast e => this with
+            {
+                Payments = Payments.SetItem(e.PaymentId, Payments[e.PaymentId] with { TransactionHash = e.TransactionHash }),
+            },
             ChargeEvents.Settled e => ApplySettled(e.PaymentId),
+            ChargeEvents.Failed e when e.IsLapse() => ApplyLapsed(e.PaymentId),
             ChargeEvents.Failed e => ApplyFailed(e.PaymentId),
             ChargeEvents.Retried e => ApplyRetried(e.PaymentId),
             _ => throw new ArgumentException($"Unexpected event type {evt.GetType().Name} in the journal of a payer's HTTP payments.", nameof(evt)),
         };
 
-    public ChargeView ToView() => new(PayerKey, Payments.Count, ToAmount(UnsettledMicro), ToAmount(SettledMicro), ToAmount(OwedMicro));
+    public ChargeView ToView() => new(PayerKey, Payments.Count, ToAmount(UnsettledMicro), ToAmount(SettledMicro), ToAmount(OwedMicro + LapsedMicro));
 
     private ChargeState ApplyAccepted(ChargeEvents.Accepted e)
     {
@@ -336,22 +355,35 @@ internal sealed record ChargeState(PayerKey PayerKey)
         var payment = Payments[id];
         return RemoveUnsettled(payment) with
         {
-            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Failed }),
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Failed, IsDefault = true }),
             OwedMicro = OwedMicro + payment.Micro,
+        };
+    }
+
+    private ChargeState ApplyLapsed(string id)
+    {
+        var payment = Payments[id];
+        return RemoveUnsettled(payment) with
+        {
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Lapsed }),
+            LapsedMicro = LapsedMicro + payment.Micro,
+            Submitted = Submitted.Remove(id),
         };
     }
 
     private ChargeState ApplyRetried(string id)
     {
+        // Older journals can hold the retry of a lapsed payment.
         var payment = Payments[id];
-        return AddUnsettled(payment) with
+        return (payment.Settlement == SettlementStatus.Open ? this : AddUnsettled(payment)) with
         {
             Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Open, Attempt = payment.Attempt + 1 }),
-            OwedMicro = OwedMicro - payment.Micro,
+            OwedMicro = OwedMicro - (payment.Settlement == SettlementStatus.Failed ? payment.Micro : 0),
+            LapsedMicro = LapsedMicro - (payment.Settlement == SettlementStatus.Lapsed ? payment.Micro : 0),
         };
     }
 
-    /// <summary>Periodically removes settled and refunded payments whose authorizations have expired.</summary>
+    /// <summary>Periodically removes settled, refunded and lapsed payments whose authorizations have expired.</summary>
     private ChargeState Prune(DateTimeOffset now)
     {
         if (Payments.Count % PruneEvery != 0 && Payments.Count < MaxPayments)
@@ -364,7 +396,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     private static bool CanPrune(ChargePayment payment, DateTimeOffset now) =>
-        payment.Settlement is SettlementStatus.Settled or SettlementStatus.Refunded && GetRemainingValidity(payment, now) < -ClockSkew;
+        payment.Settlement is not (SettlementStatus.Open or SettlementStatus.Failed) && GetRemainingValidity(payment, now) < -ClockSkew;
 
     private ChargeState AddUnsettled(ChargePayment payment)
     {
@@ -396,8 +428,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     private static bool CanSettle(ChargePayment payment, DateTimeOffset now) =>
         payment is { Settlement: SettlementStatus.Open, IsServed: true } && payment.Authorization.ValidAfter < (ulong)(now - ClockSkew).ToUnixTimeSeconds();
 
-    private static bool IsDue(ChargePayment payment, PayOptions options, DateTimeOffset now) =>
-        now - payment.AcceptedAt >= options.SettleAfter || GetRemainingValidity(payment, now) <= options.MinValidity + ClockSkew;
+    private bool IsDue(ChargePayment payment, PayOptions options, DateTimeOffset now) =>
+        Submitted.Contains(payment.Authorization.PaymentId)
+        || now - payment.AcceptedAt >= options.SettleAfter
+        || GetRemainingValidity(payment, now) <= options.MinValidity + ClockSkew;
 
     // Clamp the result, because an authorization can be valid indefinitely.
     private static TimeSpan GetRemainingValidity(ChargePayment payment, DateTimeOffset now) =>

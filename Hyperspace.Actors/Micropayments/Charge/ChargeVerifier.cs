@@ -21,7 +21,13 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest)
 {
     /// <summary>Whether <see cref="Price"/> is only a maximum. If true, only the <c>upto</c> scheme is accepted.</summary>
-    public bool IsMetered { get; init; }
+    public bool IsMetered => MinMicro is not null;
+
+    /// <summary>The lowest cost of a metered request, or null if the price is fixed.</summary>
+    public ulong? MinMicro { get; init; }
+
+    /// <summary>Returns the query for collecting the lowest cost with a scheme.</summary>
+    public RouteQuery ToQuery(PaymentScheme scheme) => new(scheme, MinMicro ?? Price.MicroUnits);
 }
 
 /// <summary>The protocol that carries an HTTP payment.</summary>
@@ -46,6 +52,9 @@ internal sealed record VerifiedCharge(ChargeAuthorization Authorization, Payment
     /// The error to return if the payment expires too soon, or null if enough time is left. Ignore this error if the same payment was already accepted earlier.
     /// </summary>
     public PaymentProblem? ExpiryProblem { get; init; }
+
+    /// <summary>The lowest amount that the request can cost.</summary>
+    public ulong MinMicro { get; init; }
 }
 
 /// <summary>
@@ -83,13 +92,13 @@ internal sealed class ChargeVerifier(
     /// <summary>Returns whether any configured chain has a token in the specified currency.</summary>
     public bool Accepts(Currency currency) => GetChains(currency).Any();
 
-    /// <summary>Creates a new, unique payment challenge for an HTTP route, with payment options for every supported chain.</summary>
-    public ChargeChallenge CreateChallenge(ChargeRoute route, string error)
+    /// <summary>Creates a new, unique payment challenge for an HTTP route, with payment options for the specified chains or else all.</summary>
+    public ChargeChallenge CreateChallenge(ChargeRoute route, string error, IEnumerable<ChainOptions>? collectible = null)
     {
         var expires = MppReceipt.FormatRfc3339(time.GetUtcNow() + options.ChallengeLifetime);
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
         var units = route.Price.MicroUnits;
-        var offered = route.IsMetered ? [] : GetChains(route.Price.Currency).ToList();
+        var offered = route.IsMetered ? [] : (collectible ?? GetChains(route.Price.Currency)).ToList();
         var x402 = new X402PaymentRequired(GetUrl(route), route.Description, error, [.. offered.Select(chain => CreateRequirements(chain, units))]);
         return new ChargeChallenge([.. offered.Select(CreateMppHeader)], x402);
 
@@ -268,7 +277,7 @@ internal sealed class ChargeVerifier(
         return target is null ? Reject(OtherNetwork) : Verify(transfer, target, route, PaymentProtocol.X402Version1);
     }
 
-    // UptoOffers checks the settler and the allowance, which need the network.
+    // PaymentRoutes and PermitCheck check the settler and the allowance, which need the network.
     private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyUpto(UptoPayment payment, ChargeRoute route)
     {
         var chain = GetChains(route.Price.Currency).FirstOrDefault(candidate => EvmText.FormatNetwork(candidate.ChainId) == payment.Network);
@@ -339,7 +348,11 @@ internal sealed class ChargeVerifier(
             Settler = permit is null ? null : Hex.Encode(permit.Settler.Span),
             IsPayout = !payTo.Span.SequenceEqual(wallet.Span),
         };
-        var charge = new VerifiedCharge(accepted, protocol) { ExpiryProblem = CheckExpiry(authorization, now) };
+        var charge = new VerifiedCharge(accepted, protocol)
+        {
+            ExpiryProblem = CheckExpiry(authorization, now),
+            MinMicro = route.MinMicro ?? route.Price.MicroUnits,
+        };
         return (charge, null);
     }
 

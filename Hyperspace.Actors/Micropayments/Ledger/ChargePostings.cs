@@ -19,6 +19,7 @@ internal static class ChargePostings
             ChargeEvents.Served e => e.PaymentId,
             ChargeEvents.Refunded e => e.PaymentId,
             ChargeEvents.Submitted e => e.PaymentId,
+            ChargeEvents.Broadcast e => e.PaymentId,
             ChargeEvents.Settled e => e.PaymentId,
             ChargeEvents.Failed e => e.PaymentId,
             ChargeEvents.Retried e => e.PaymentId,
@@ -47,7 +48,7 @@ internal static class ChargePostings
                 Tool = book.Tool,
             },
             (_, ChargeEvents.Served) => new Posting(book),
-            (not null, ChargeEvents.Submitted or ChargeEvents.Failed or ChargeEvents.Retried) => new Posting(book),
+            (not null, ChargeEvents.Submitted or ChargeEvents.Broadcast or ChargeEvents.Failed or ChargeEvents.Retried) => new Posting(book),
             (not null, ChargeEvents.Refunded e) => new Posting(
                 null,
                 Entry.Create(e.Reason, Entry.Transfer(LineKind.Charged, book.Currency, book.Micro, Account.Income, Account.Peer(book.Payer.Value)))

@@ -101,7 +101,9 @@ internal sealed class MppSessionVerifier(
     public bool Accepts(Currency currency) => GetOffers(currency).Any();
 
     /// <summary>Creates a new challenge for each combination of supported chain and MPP session variant.</summary>
-    public IReadOnlyList<string> CreateChallenges(SessionRoute route)
+    /// <param name="route">The resource.</param>
+    /// <param name="chainIds">The chains on which this peer can claim vouchers, or null for all chains.</param>
+    public IReadOnlyList<string> CreateChallenges(SessionRoute route, IReadOnlyCollection<ulong>? chainIds = null)
     {
         var bound = new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path };
         if (route.Fingerprint is not null)
@@ -110,7 +112,8 @@ internal sealed class MppSessionVerifier(
         }
 
         var opaque = CanonicalJson.ToBase64Url(bound);
-        return [.. GetOffers(route.UnitPrice.Currency).Select(offer => CreateHeader(offer.Chain, offer.Profile, offer.Escrow))];
+        var offers = GetOffers(route.UnitPrice.Currency).Where(offer => chainIds?.Contains(offer.Chain.ChainId) != false);
+        return [.. offers.Select(offer => CreateHeader(offer.Chain, offer.Profile, offer.Escrow))];
 
         string CreateHeader(ChainOptions chain, SessionProfile profile, ReadOnlyMemory<byte> escrow)
         {

@@ -24,6 +24,9 @@ internal static class MeteredCall
     /// <summary>Returns the amount that a client must authorize.</summary>
     public static Amount GetMaxCost(ToolDefinition tool) => tool.GetCost(GetMaxTokens(tool));
 
+    /// <summary>Returns the lowest amount that a charged call of any tool costs.</summary>
+    public static Amount GetMinCost(ToolDefinition tool) => tool.Streams ? tool.GetCost(1) : tool.Price;
+
     /// <summary>Returns the cost of an outcome. A call that is charged costs at least one token.</summary>
     public static Amount GetCost(ToolDefinition tool, ToolOutcome outcome) =>
         outcome.Structured.Length > 0 && StrictJson.ParseNode(outcome.Structured)?[CostMember] is { } cost

@@ -40,11 +40,16 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         "An earlier attempt of this request failed or was interrupted, and may have run. Nothing was charged, and its payment will never be collected. "
             + "To run the request again, send it with a new payment and a new idempotency key."
     );
+    private static readonly PaymentProblem Uncollectible = PaymentProblem.InvalidChallenge(
+        "The seller cannot collect this payment through its wallet or facilitator now, so the call was not run. Nothing was charged. "
+            + "Choose another option from this response, or retry later."
+    );
 
     private readonly ChargeAuthorization _authorization = charge.Authorization;
     private readonly PayerKey _payer = charge.Authorization.PayerKey;
     private ulong _validBefore = charge.Authorization.ValidBefore;
     private PaymentProblem? _invalid;
+    private Route? _route;
     private bool _wasInterrupted;
 
     public override string Account => _payer.Value;
@@ -88,7 +93,8 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
     {
         try
         {
-            if ((_invalid = charge.ExpiryProblem) is null && _authorization.Settler is not null)
+            _invalid = charge.ExpiryProblem ?? await FindRouteAsync().ConfigureAwait(false);
+            if (_invalid is null && _authorization.Settler is not null)
             {
                 var charges = await AskAsync<ChargeView>(new ChargeCommands.Get(_payer)).ConfigureAwait(false);
                 if (charges.IsRefused)
@@ -96,15 +102,35 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
                     return charges.Refusal;
                 }
 
-                _invalid = await shop.Upto.CheckAsync(_authorization, charges.Value.Unsettled.MicroUnits).ConfigureAwait(false);
+                _invalid = await shop.Permits.CheckAsync(_authorization, charges.Value.Unsettled.MicroUnits).ConfigureAwait(false);
             }
 
+            _invalid ??= await VerifyAtFacilitatorAsync().ConfigureAwait(false);
             return _invalid is null ? null : new Refusal(ErrorCodes.PaymentRequired, _invalid.Detail);
         }
         catch (IOException)
         {
             return ChainDown;
         }
+    }
+
+    private async Task<PaymentProblem?> FindRouteAsync()
+    {
+        _route = await shop.Routes.FindAsync(_authorization.ChainId, RouteQuery.For(_authorization, charge.MinMicro)).ConfigureAwait(false);
+        return _route.Exists ? null : Uncollectible;
+    }
+
+    private async Task<PaymentProblem?> VerifyAtFacilitatorAsync()
+    {
+        if (!_route!.NeedsFacilitator)
+        {
+            return null;
+        }
+
+        // An empty wallet costs an attacker nothing, so its payments must not use up the facilitator's rate limit.
+        var balance = await shop.GetBalanceAsync(_authorization.ChainId, Authorized.Currency, _authorization.From).ConfigureAwait(false)
+            ?? throw new IOException("The payer's balance could not be read.");
+        return balance < Authorized || await shop.Routes.For(_authorization.ChainId).VerifyAsync(_authorization).ConfigureAwait(false) ? null : Uncollectible;
     }
 
     public override async ValueTask<bool> WasAcceptedAsync()
@@ -174,9 +200,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
     {
         ChargeFaults.Hit(ChargeFaults.Ran);
         Charged = total;
-        var persisted = total.IsZero
-            ? WaiveAsync("No output was delivered.")
-            : PersistAsync(new ChargeCommands.Served(_payer, RequestId) { Outcome = result, UsedMicro = total.MicroUnits });
+        var persisted = total.IsZero ? WaiveAsync("No output was delivered.") : ChargeServedAsync(total, result);
 
         // Until the write completes, only a cached result prevents a second run.
         await (result is null ? persisted : Task.CompletedTask).ConfigureAwait(false);
@@ -192,6 +216,15 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         }
 
         return reply.Value is { IsRefunded: false } ? call.Outcome : new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(RequestId) };
+    }
+
+    private async Task ChargeServedAsync(Amount total, PaidOutcome? result)
+    {
+        await PersistAsync(new ChargeCommands.Served(_payer, RequestId) { Outcome = result, UsedMicro = total.MicroUnits }).ConfigureAwait(false);
+        if (_route is { IsAtRisk: true })
+        {
+            await AskAsync<ChargeView>(new ChargeCommands.Settle(_payer)).ConfigureAwait(false);
+        }
     }
 
     private Task WaiveAsync(string reason) => PersistAsync(new ChargeCommands.Failed(_payer, RequestId, reason));

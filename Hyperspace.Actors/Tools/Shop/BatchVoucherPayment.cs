@@ -79,6 +79,12 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         X402PaymentRequired Describe() => new(shop.Charges.GetUrl(route), route.Description, "", []);
     }
 
+    public override async ValueTask<Refusal?> ValidateAsync()
+    {
+        var route = await shop.Routes.FindAsync(payment.Terms.ChainId, new(PaymentScheme.Batch, Authorized.MicroUnits)).ConfigureAwait(false);
+        return route.Exists ? null : shop.Routes.Refuse(route.Problem);
+    }
+
     public override ValueTask<bool> WasAcceptedAsync() => new(IsRetry);
 
     // The voucher of a failed call was not accepted, so the client can use it again, with a new key.

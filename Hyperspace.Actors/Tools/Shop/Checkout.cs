@@ -3,6 +3,7 @@ using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -45,27 +46,13 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
     public Task<SaleResponse> RefuseAsync(Refusal refusal, PaymentProblem? problem) =>
         problem is null ? Task.FromResult(SaleResponses.Refused(refusal)) : ChallengeAsync(problem);
 
-    /// <summary>Offers every payment method of the resource. <paramref name="increase"/> replaces the amount of a session's challenge.</summary>
+    /// <summary>Offers every payment method that this peer can collect. <paramref name="increase"/> replaces the amount of a session's challenge.</summary>
     public async Task<SaleResponse> ChallengeAsync(PaymentProblem problem, Amount? increase = null)
     {
-        var mpp = session is null ? [] : shop.Sessions.CreateChallenges(session with { UnitPrice = increase ?? session.UnitPrice });
-        if (route is not null)
+        var currency = (route?.Price ?? session!.UnitPrice).Currency;
+        if (await OfferAsync(problem, increase, await shop.Routes.GetAsync(currency, isUrgent: false).ConfigureAwait(false)).ConfigureAwait(false) is { } known)
         {
-            // A client takes the first option that it supports. upto is last, because only that scheme needs an approval on chain.
-            var charge = shop.Charges.CreateChallenge(route, problem.X402Error ?? problem.Detail);
-            var settlers = shop.Upto.GetAsync(route.Price.Currency);
-            var batch = route.IsMetered ? [] : await shop.ListBatchOffersAsync(route.Price).ConfigureAwait(false);
-            var upto = (await settlers.ConfigureAwait(false)).Select(offer => shop.Charges.CreateUptoOffer(route, offer.Chain, offer.Settler));
-            var x402 = charge.X402 with { OtherAccepts = [.. batch, .. upto] };
-            if (x402 is not { Accepts: [], OtherAccepts: [] })
-            {
-                return SaleResponses.PaymentRequired(problem, [.. charge.Mpp, .. mpp], x402);
-            }
-        }
-
-        if (mpp.Count > 0)
-        {
-            return SaleResponses.PaymentRequired(problem, mpp, null);
+            return known;
         }
 
         if (route is null)
@@ -73,9 +60,37 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
             return SaleResponses.Refused(new(ErrorCodes.InvalidParams, "The request body is empty. Send the request as JSON."));
         }
 
-        return SaleResponses.Refused(
-            new(ErrorCodes.PeerUnreachable, "This peer cannot accept x402 upto or MPP sessions now. Retry later, or call it from a peer.")
-        );
+        var chains = await shop.Routes.GetAsync(currency, isUrgent: true).ConfigureAwait(false);
+        var usual = route.ToQuery(route.IsMetered ? PaymentScheme.Upto : PaymentScheme.Exact);
+        return await OfferAsync(problem, increase, chains).ConfigureAwait(false)
+            ?? SaleResponses.Refused(shop.Routes.Refuse(string.Join(' ', chains.Select(chain => chain.Find(usual, shop.Time.GetUtcNow()).Problem))));
+    }
+
+    /// <summary>Creates the response that offers the schemes that have a route, or returns null if there are none.</summary>
+    private async Task<SaleResponse?> OfferAsync(PaymentProblem problem, Amount? increase, IReadOnlyList<RouteState> chains)
+    {
+        // A session without a route can still be closed, which takes a request without a body.
+        var sessionChains = route is null ? null : GetIds(PaymentScheme.Session);
+        var mpp = session is null ? [] : shop.Sessions.CreateChallenges(session with { UnitPrice = increase ?? session.UnitPrice }, sessionChains);
+        if (route is not null)
+        {
+            // A client takes the first option that it supports. upto is last, because only that scheme needs an approval on chain.
+            var charge = shop.Charges.CreateChallenge(route, problem.X402Error ?? problem.Detail, Find(PaymentScheme.Exact).Select(offer => offer.Chain));
+            var batch = route.IsMetered ? [] : await shop.ListBatchOffersAsync(route.Price, GetIds(PaymentScheme.Batch)).ConfigureAwait(false);
+            var upto = Find(PaymentScheme.Upto).Select(offer => shop.Charges.CreateUptoOffer(route, offer.Chain, offer.Route.Settler!));
+            var x402 = charge.X402 with { OtherAccepts = [.. batch, .. upto] };
+            if (x402 is not { Accepts: [], OtherAccepts: [] })
+            {
+                return SaleResponses.PaymentRequired(problem, [.. charge.Mpp, .. mpp], x402);
+            }
+        }
+
+        return mpp.Count > 0 ? SaleResponses.PaymentRequired(problem, mpp, null) : null;
+
+        IEnumerable<(ChainOptions Chain, Route Route)> Find(PaymentScheme scheme) =>
+            chains.Select(state => (state.Chain, Route: state.Find(route!.ToQuery(scheme), shop.Time.GetUtcNow()))).Where(offer => offer.Route.Exists);
+
+        List<ulong> GetIds(PaymentScheme scheme) => [.. Find(scheme).Select(offer => offer.Chain.ChainId)];
     }
 
     /// <summary>Applies a session's credential to its channel. Returns the payment of the requested stream, or else a receipt or a rejection.</summary>
@@ -89,6 +104,11 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         if (credential is null || (wantsContent && unservable is not null))
         {
             return (null, await RefuseAsync(unservable!, problem).ConfigureAwait(false));
+        }
+
+        if (wantsContent && await shop.Routes.FindAsync(credential.ChainId, new(PaymentScheme.Session, 0)).ConfigureAwait(false) is { Exists: false } closed)
+        {
+            return (null, SaleResponses.Refused(shop.Routes.Refuse(closed.Problem)));
         }
 
         _credential = credential;

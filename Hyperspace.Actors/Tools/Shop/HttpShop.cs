@@ -24,6 +24,7 @@ internal sealed class HttpShop(
     IChains chains,
     IEvmNodes nodes,
     IEscrows escrows,
+    PaymentRoutes routes,
     ReadOnlyMemory<byte> wallet,
     ChallengeKey key,
     ILoggingAdapter log
@@ -39,7 +40,8 @@ internal sealed class HttpShop(
     public ILoggingAdapter Log => log;
     public ChargeVerifier Charges { get; } = new(options, chains, wallet, key, seller.Peer.Time, RandomNumberGenerator.GetBytes);
     public MppSessionVerifier Sessions { get; } = new(options, seller.Peer.Options.Chains, wallet, key, RandomNumberGenerator.GetBytes);
-    public UptoOffers Upto { get; } = new(chains, nodes, wallet, log, seller.Peer.Time);
+    public PaymentRoutes Routes => routes;
+    public PermitCheck Permits { get; } = new(nodes);
     public SponsoredTransactions Sponsored { get; } = new(seller.Peer.Time);
 
     /// <summary>The separate limits of full refunds, so that a deposit that used up the other limits can still be refunded.</summary>
@@ -93,9 +95,11 @@ internal sealed class HttpShop(
     public BatchEscrow GetEscrow(BatchOffer offer) => escrows.All.OfType<BatchEscrow>().First(escrow => escrow.Chain.ChainId == offer.Chain.ChainId);
 
     /// <summary>Returns the <c>batch-settlement</c> options whose escrows are verified, as x402 payment requirements.</summary>
-    public async Task<IReadOnlyList<JsonObject>> ListBatchOffersAsync(Amount price)
+    /// <param name="price">The price of one call.</param>
+    /// <param name="chainIds">The chains on which this peer can claim vouchers, or null for all chains.</param>
+    public async Task<IReadOnlyList<JsonObject>> ListBatchOffersAsync(Amount price, IReadOnlyCollection<ulong>? chainIds = null)
     {
-        var offers = GetBatchOffers(price).ToList();
+        var offers = GetBatchOffers(price).Where(offer => chainIds?.Contains(offer.Chain.ChainId) != false).ToList();
         using var deadline = new CancellationTokenSource(ChannelLimits.OfferTimeout, Time);
         var refusals = await Task.WhenAll(offers.Select(offer => GetEscrow(offer).VerifyAsync(deadline.Token))).ConfigureAwait(false);
         return [.. offers.Where((_, i) => refusals[i] is null).Select(offer => offer.ToJson())];

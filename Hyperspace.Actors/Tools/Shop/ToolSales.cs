@@ -75,7 +75,10 @@ public sealed class ToolSales
         var seller = shop.Seller;
         var digest = request.Body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(request.Body.Span))}:";
         var description = seller.Peer.Options.RefundsFailedCalls ? tool.Description : $"No refunds for failed calls. {tool.Description}";
-        var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, description, digest) { IsMetered = tool.Streams };
+        var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, description, digest)
+        {
+            MinMicro = tool.Streams ? MeteredCall.GetMinCost(tool).MicroUnits : null,
+        };
         var session = tool.Streams ? new SessionRoute(request.Path, tool.GetCost(1), tool.GetCost(SuggestedTokens), tool.Description, request.Channel) : null;
         var checkout = new Checkout(shop, request, route, session);
         if (checkout.IsSession)
