@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Common;
 
 /// <summary>
 /// Reads <c>chains.json</c>, which lists the blockchains on which a peer settles payments, with the preferred chain first. docs/guides/wallet.md describes the
-/// format. An unknown JSON property causes an error. Error messages never include a URL, because the URL may contain an API key.
+/// format. An unknown JSON property causes an error. Error messages never include a token or a URL, which may contain an API key.
 /// </summary>
 internal static class ChainsFile
 {
@@ -91,6 +91,7 @@ internal static class ChainsFile
             "legacyEscrow",
             "batchEscrow",
             "facilitatorUrl",
+            "facilitatorToken",
             "payout",
             "withdrawDelay",
             "confirmations",
@@ -125,6 +126,7 @@ internal static class ChainsFile
 
         return options with
         {
+            FacilitatorToken = ParseFacilitatorToken(node, options.FacilitatorUrl),
             WithdrawDelay = ParseWithdrawDelay(node) ?? options.WithdrawDelay,
             Confirmations = (int)(node.GetNumber("confirmations", 0, MaxConfirmations) ?? (ulong)(known?.Confirmations ?? options.Confirmations)),
             MaxFeePerGasWei = node.GetNumber("maxFeeGwei", 1, MaxFeeGwei) is { } gwei ? gwei * WeiPerGwei : options.MaxFeePerGasWei,
@@ -147,19 +149,49 @@ internal static class ChainsFile
         return id;
     }
 
-    private static Uri? ParseUrl(ConfigNode node, string member)
+    /// <summary>Returns a string member. A value of the form <c>env:NAME</c> is read from that environment variable.</summary>
+    private static string? ParseSecret(ConfigNode node, string member)
     {
-        if (node.GetString(member) is not { } text)
+        var text = node.GetString(member);
+        if (text is null || !text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
+        {
+            return text;
+        }
+
+        var variable = text[EnvironmentPrefix.Length..];
+        return Terminal.GetVariable(variable) is { Length: > 0 } set
+            ? set
+            : throw node.CreateError(member, $"refers to the environment variable {variable}, which is not set");
+    }
+
+    private static string? ParseFacilitatorToken(ConfigNode node, Uri? url)
+    {
+        const string Member = "facilitatorToken";
+        const string Scheme = "Bearer ";
+        if (ParseSecret(node, Member)?.Trim() is not { } text)
         {
             return null;
         }
 
-        if (text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
+        var token = text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? text[Scheme.Length..] : text;
+        if (token.Length == 0 || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
         {
-            var variable = text[EnvironmentPrefix.Length..];
-            text = Terminal.GetVariable(variable) is { Length: > 0 } set
-                ? set
-                : throw node.CreateError(member, $"refers to the environment variable {variable}, which is not set");
+            throw node.CreateError(Member, "must consist of printable ASCII characters without spaces");
+        }
+
+        return url switch
+        {
+            null => throw node.CreateError(Member, "needs a facilitatorUrl. Specify the URL of the facilitator that issued the token"),
+            { UserInfo.Length: > 0 } => throw node.CreateError(Member, "cannot be combined with a user name in facilitatorUrl. Remove one of them"),
+            _ => token,
+        };
+    }
+
+    private static Uri? ParseUrl(ConfigNode node, string member)
+    {
+        if (ParseSecret(node, member) is not { } text)
+        {
+            return null;
         }
 
         if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")

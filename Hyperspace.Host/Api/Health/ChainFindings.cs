@@ -2,6 +2,7 @@ using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p;
 
@@ -19,6 +20,10 @@ internal static class ChainFindings
         var findings = await Task.WhenAll(options.Chains.Select(chain => CheckAsync(chain, wallet, cancellationToken)));
         return [.. findings.SelectMany(ofChain => ofChain).OfType<Finding>()];
     }
+
+    /// <summary>Converts a problem with HTTP 402 sales to a finding.</summary>
+    public static Finding FromSales(SalesProblem sales) =>
+        sales.IsUnsold ? Findings.Broken("chain", sales.Problem, sales.Remedy) : Findings.Warning("chain", sales.Problem, sales.Remedy);
 
     /// <summary>Returns a diagnostic finding that describes the problem with a blockchain's status, or null if there is no problem.</summary>
     internal static Finding? FromStatus(ChainStatus status, string address, bool hasFacilitator = false) =>
@@ -62,7 +67,7 @@ internal static class ChainFindings
         [
             FromStatus(status, Hex.Encode(wallet.Span), hasFacilitator),
             escrowProblem is not null && status.Problem is null ? Findings.Broken("chain", escrowProblem, $"Check {entry}.") : null,
-            facilitatorProblem is not null ? Findings.Warning("chain", facilitatorProblem, $"Check facilitatorUrl for {entry}.") : null,
+            facilitatorProblem is not null ? Findings.Warning("chain", facilitatorProblem, $"Check facilitatorUrl and facilitatorToken for {entry}.") : null,
         ];
 
         async Task<string?> RunAsync(string subject, Func<ChainOptions, CancellationToken, Task<string?>> check)

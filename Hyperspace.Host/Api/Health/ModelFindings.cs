@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
@@ -15,14 +16,15 @@ internal static class ModelFindings
     private const string Name = "models";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>Returns a warning for each unreachable server.</summary>
-    public static async Task<Finding?[]> CheckAsync(PeerActors actors, CancellationToken cancellationToken)
+    /// <summary>Returns a warning for each unreachable server, and the problems with selling the models over HTTP 402.</summary>
+    public static async Task<Finding?[]> CheckAsync(PeerActors actors, SalesCheck sales, CancellationToken cancellationToken)
     {
         try
         {
             var sold = await actors.AskAsync<ActorKeys.Models, SoldModels>(new ModelCommands.List(), Timeout, cancellationToken);
             var servers = sold.Models.GroupBy(model => model.Backend.Url, model => model.Offer.Name);
-            return await Task.WhenAll(servers.Select(models => CheckAsync(models, cancellationToken)));
+            var unsold = sales.CheckModelsAsync(sold.Models.Select(model => model.Offer));
+            return [.. await Task.WhenAll(servers.Select(models => CheckAsync(models, cancellationToken))), .. (await unsold).Select(ChainFindings.FromSales)];
         }
         catch (JsonRpcException)
         {

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Micropayments;
@@ -31,6 +32,7 @@ internal sealed class PeerDiagnosis(
     PeerActors actors,
     PeerHealth health,
     SharingFindings sharing,
+    SalesCheck sales,
     PlaybookInventory playbooks,
     StorageReport storage,
     StoreManifest stores,
@@ -57,13 +59,14 @@ internal sealed class PeerDiagnosis(
         var faults = health.ListFaultsAsync();
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckBackendsAsync(cancellationToken);
-        var models = ModelFindings.CheckAsync(actors, cancellationToken);
+        var models = ModelFindings.CheckAsync(actors, sales, cancellationToken);
         var cluster = ClusterFindings.CheckAsync(options.Database, cancellationToken);
         var unshared = sharing.CheckAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var circles = CheckCirclesAsync(cancellationToken);
         var hasCopy = copies.HasCopyAsync();
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
+        var unsold = sales.CheckToolsAsync();
         var channels = CheckChannelsAsync(cancellationToken);
         var ledgers = CheckLedgersAsync(cancellationToken);
         var clocks = network.GetClockSkews();
@@ -120,6 +123,7 @@ internal sealed class PeerDiagnosis(
                 .. await servers,
                 .. await models,
                 .. await chains,
+                .. (await unsold).Select(ChainFindings.FromSales),
                 .. await channels,
                 .. await ledgers,
                 .. retention,

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Retention;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -114,7 +115,9 @@ internal sealed class StoppedPeerDiagnosis(
 
         _checked.Add("chain");
         var wallet = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).Wallet.Address;
+        var sales = Task.WhenAll(options.Chains.Where(_ => options.Pay is not null).Select(chain => SalesCheck.CheckChainAsync(chain, wallet)));
         findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
+        findings.AddRange((await sales).OfType<SalesProblem>().Select(ChainFindings.FromSales));
         if (options.Database is null)
         {
             _checked.Add(EarningsFindings.Name);

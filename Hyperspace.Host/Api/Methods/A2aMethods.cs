@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -9,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>bridge.*</c> API methods for A2A agents.</summary>
-internal sealed class A2aMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
+internal sealed class A2aMethods(PeerActors actors, IPeerDirectory directory, SalesCheck sales) : IApiMethods
 {
     // Fetching an agent card can take a minute if its server is busy.
     private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(70);
@@ -34,7 +35,7 @@ internal sealed class A2aMethods(PeerActors actors, IPeerDirectory directory) : 
                         announced.ToolId,
                         announced.Note,
                         directory.GetAudienceName(announced.Audience),
-                        directory.DescribeAccess(announced.Audience)
+                        directory.DescribeAccess(announced.Audience, await sales.CheckToolsAsync([announced.ToolId]))
                     );
                 }
             ),

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;
@@ -10,7 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>models.*</c> API methods.</summary>
-internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, IServiceProvider services) : IApiMethods
+internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, SalesCheck sales, IServiceProvider services) : IApiMethods
 {
     // Selling waits for the backend to list its models.
     private static readonly TimeSpan SellTimeout = TimeSpan.FromMinutes(2);
@@ -33,7 +34,9 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
     {
         var sold = await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken);
         var visible = sold.Models.Where(model => command is not ModelCommands.List || actors.Scope.CanCall(model.Offer.Audience));
-        return ApiResults.MapAll(visible, ToApi);
+        return await Task.WhenAll(
+            visible.Select(async model => ToApi(model, command is ModelCommands.Sell ? await sales.CheckModelsAsync([model.Offer]) : []))
+        );
     }
 
     private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
@@ -91,7 +94,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
     private static IReadOnlyList<string> ToApi(ModelFeatures features) =>
         ApiResults.MapAll(Enum.GetValues<ModelFeatures>().Where(feature => (features & feature) != 0), ApiResults.FormatEnum);
 
-    private Dto.OfferedModel ToApi(SoldModel model) =>
+    private Dto.OfferedModel ToApi(SoldModel model, IReadOnlyList<SalesProblem> problems) =>
         new(
             model.Offer.Name,
             ToUsdc(model.Offer.Price.Input),
@@ -100,7 +103,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
             ToApi(model.Offer.Features),
             model.Offer.ContextTokens > 0 ? model.Offer.ContextTokens : null,
             directory.GetAudienceName(model.Offer.Audience),
-            directory.DescribeAccess(model.Offer.Audience),
+            directory.DescribeAccess(model.Offer.Audience, problems),
             model.Backend.Url.ToString(),
             model.Concurrency
         );

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -19,6 +20,10 @@ internal static class Offers
         var audience = directory.ResolveAudience(name);
         return name is null ? new OfferAudience(null, audience) : new OfferAudience(audience);
     }
+
+    /// <summary>Returns the <c>access</c> field of a priced offer, which also states why HTTP 402 clients cannot buy it.</summary>
+    public static string DescribeAccess(this IPeerDirectory directory, Audience audience, IEnumerable<SalesProblem> problems) =>
+        string.Join(' ', problems.Select(problem => $"Warning: {problem}").Prepend(directory.DescribeAccess(audience)));
 
     /// <summary>Returns the <c>access</c> field of a result, which states who can use the offer and how to publish it.</summary>
     public static string DescribeAccess(this IPeerDirectory directory, Audience audience)

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
@@ -31,6 +32,7 @@ internal sealed class ToolMethods(
     IPeerDirectory directory,
     InterruptedCalls calls,
     CachedTools cached,
+    SalesCheck sales,
     VectorStore? vectors = null
 ) : IApiMethods
 {
@@ -59,7 +61,7 @@ internal sealed class ToolMethods(
                 {
                     var currency = request.Currency is { } code ? Currency.Parse(code) : (Currency?)null;
                     var change = new ToolCommands.SetPrice(request.Name, request.Price.ToAmount(Currency.Usdc).MicroUnits, currency, Offers.OfCaller);
-                    return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct), directory);
+                    return await DescribeAsync(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct));
                 }
             ),
             ApiMethod.Create(
@@ -141,7 +143,7 @@ internal sealed class ToolMethods(
             IsPriceOmitted = request.Price is null,
             Audience = Offers.ResolveAudience(directory, request.Audience),
         };
-        return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct), directory);
+        return await DescribeAsync(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct));
     }
 
     private async Task<Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>> DiscoverAsync(Dto.ToolDiscover request, CancellationToken ct)
@@ -249,7 +251,7 @@ internal sealed class ToolMethods(
             registered.Skipped,
             registered.Withdrawn,
             directory.GetAudienceName(registered.Audience),
-            directory.DescribeAccess(registered.Audience),
+            directory.DescribeAccess(registered.Audience, await sales.CheckToolsAsync(registered.ToolIds)),
             registered.Available,
             notice,
             CreateWarning(registered)
@@ -305,8 +307,8 @@ internal sealed class ToolMethods(
             call.Error
         );
 
-    private static Dto.ToolOffer ToApi(ToolRegistered tool, IPeerDirectory directory) =>
-        new(tool.ToolId, directory.GetAudienceName(tool.Audience), directory.DescribeAccess(tool.Audience));
+    private async Task<Dto.ToolOffer> DescribeAsync(ToolRegistered tool) =>
+        new(tool.ToolId, directory.GetAudienceName(tool.Audience), directory.DescribeAccess(tool.Audience, await sales.CheckToolsAsync([tool.ToolId])));
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
     private static string? ValidateFolder(string? folder)

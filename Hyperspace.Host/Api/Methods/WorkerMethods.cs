@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Schemas;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
@@ -18,7 +19,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files) : IApiMethods
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files, SalesCheck sales)
+    : IApiMethods
 {
     private const int DefaultConcurrency = 1;
 
@@ -146,7 +148,8 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             }
         });
         var worker = await served.Task;
-        return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), directory.DescribeAccess(worker.Audience), serve.ConnectionId);
+        var access = directory.DescribeAccess(worker.Audience, await sales.CheckToolsAsync([worker.ToolId.Value]));
+        return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), access, serve.ConnectionId);
     }
 
     private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken cancellationToken)

@@ -62,15 +62,23 @@ internal sealed class ChainSetup
         HelpName = "url",
     };
 
+    private readonly Option<string?> _facilitatorToken = new("--facilitator-token")
+    {
+        Description = "The bearer token for --facilitator-url, env:NAME or none (default: the saved token, unless the URL changes).",
+        HelpName = "token",
+    };
+
     /// <summary>Adds the options to a command.</summary>
     public Command AddTo(Command command)
     {
         _selection.AddTo(command).Add(_facilitatorUrl);
+        command.Add(_facilitatorToken);
         return command;
     }
 
-    /// <summary>Returns whether the command line sets the chain's RPC URL or facilitator URL.</summary>
-    public bool HasUrls(ParseResult parsed) => parsed.GetValue(_selection.RpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
+    /// <summary>Returns whether the command line sets the chain's RPC URL or facilitator.</summary>
+    public bool HasUrls(ParseResult parsed) =>
+        (parsed.GetValue(_selection.RpcUrl) ?? parsed.GetValue(_facilitatorUrl) ?? parsed.GetValue(_facilitatorToken)) is not null;
 
     /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>
     /// <param name="cli">The command line.</param>
@@ -87,12 +95,7 @@ internal sealed class ChainSetup
         // A public facilitator cannot serve a chain that runs on this machine.
         var usesBuiltIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback;
         var builtIn = usesBuiltIn ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
-        var facilitatorUrl = ChainSelection.GetUrl(cli.Parsed, _facilitatorUrl) ?? builtIn;
-        if (facilitatorUrl is not null)
-        {
-            entry["facilitatorUrl"] = facilitatorUrl;
-        }
-
+        SetFacilitator(cli.Parsed, entry, builtIn);
         edit?.Invoke(entry, Read());
         var chain = Read();
         var status = await CheckUsableAsync(chain, peer, cli.Token);
@@ -101,7 +104,7 @@ internal sealed class ChainSetup
         var warnings = new List<string>();
         if (facilitatorProblem is not null)
         {
-            warnings.Add($"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.");
+            warnings.Add($"{facilitatorProblem} To use another facilitator or token, pass --facilitator-url URL and --facilitator-token TOKEN.");
         }
 
         var saveWarning = await peer.SaveAsync(file, cli.Token);
@@ -114,6 +117,32 @@ internal sealed class ChainSetup
         {
             HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,
         };
+    }
+
+    // A token belongs to one facilitator, and must never be sent to another.
+    private void SetFacilitator(ParseResult parsed, JsonObject entry, string? builtIn)
+    {
+        var given = ChainSelection.GetUrl(parsed, _facilitatorUrl);
+        var token = parsed.GetValue(_facilitatorToken);
+        if (token is not (null or ChainsFile.NoFacilitator) && given is null)
+        {
+            throw CommandException.Usage("--facilitator-token needs --facilitator-url, the facilitator that issued the token. Nothing was changed.");
+        }
+
+        if ((given ?? builtIn) is { } url && url != (string?)entry["facilitatorUrl"])
+        {
+            entry["facilitatorUrl"] = url;
+            entry.Remove("facilitatorToken");
+        }
+
+        if (token == ChainsFile.NoFacilitator)
+        {
+            entry.Remove("facilitatorToken");
+        }
+        else if (token is not null)
+        {
+            entry["facilitatorToken"] = token;
+        }
     }
 
     private static async Task<ChainStatus> CheckUsableAsync(ChainOptions chain, WalletPeer peer, CancellationToken cancellationToken)

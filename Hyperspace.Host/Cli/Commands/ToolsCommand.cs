@@ -67,8 +67,15 @@ internal static class ToolsCommand
                 .Optional("TAGS", tool => tool.Capabilities)
         );
 
-    private static Task SetPriceAsync(CommandContext cli, ToolPrice request) =>
-        cli.ShowAsync(request, offer => $"{offer.ToolId} now costs {request.Price}. Callers are never charged more than the price that they approved.");
+    private static async Task SetPriceAsync(CommandContext cli, ToolPrice request)
+    {
+        var offer = await cli.CallAsync(request);
+        await cli.ReportAsync(
+            offer,
+            $"{offer.ToolId} now costs {request.Price}. Callers are never charged more than the price that they approved.",
+            offer.Access
+        );
+    }
 
     private static async Task AddAsync(CommandContext cli, ToolRegister request)
     {

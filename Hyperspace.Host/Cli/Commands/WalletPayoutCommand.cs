@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -24,7 +25,7 @@ internal static class WalletPayoutCommand
                 var payout = cli.Get(address) is { } text ? ParseAddress(text) : null;
                 if (payout is null && setup.HasUrls(cli.Parsed))
                 {
-                    throw CommandException.Usage("Specify the payout address together with --rpc-url or --facilitator-url.");
+                    throw CommandException.Usage("Specify the payout address together with --rpc-url, --facilitator-url or --facilitator-token.");
                 }
 
                 using var peer = new WalletPeer(cli.Parsed);
@@ -59,6 +60,11 @@ internal static class WalletPayoutCommand
             }
         });
         var delay = WalletReport.GetWithdrawDelay(configured.Chain);
+        if (await SalesCheck.CheckChainAsync(configured.Chain, peer.Address) is { } limit)
+        {
+            configured = configured with { Warnings = [.. configured.Warnings, limit.ToString()] };
+        }
+
         var result = new Destination(
             configured.Chain.Name,
             configured.Chain.ChainId,
@@ -81,7 +87,7 @@ internal static class WalletPayoutCommand
             "- Channels that are already open keep their payout address until they close.",
             $"- Keep the peer offline for less than {FormatDelay(delay)} at a time. " + "After that, buyers can withdraw the earnings that it has not claimed.",
             configured.HasFacilitator
-                ? $"- {configured.FacilitatorName} pays for gas, so the peer needs no funds."
+                ? $"- {configured.FacilitatorName} pays the gas to claim earnings from other peers."
                 : $"- No facilitator pays for gas. Send about a cent of ETH on {title} to the peer's wallet, {wallet}.",
             "- Hyperspace has never been run on a public chain. Keep amounts small.",
             .. configured.Warnings.Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
