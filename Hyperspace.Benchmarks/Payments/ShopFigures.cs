@@ -57,6 +57,9 @@ internal sealed class ShopFigures : IAsyncDisposable
             },
             cancellationToken
         );
+
+        // A seller without gas refuses HTTP 402 calls.
+        await chain.FundAsync(IdentityStore.LoadOrCreate(data.FullName, TimeProvider.System).Wallet.Address, 0);
         var documents = Directory.CreateDirectory(Path.Combine(directory.FullName, "documents"));
         await File.WriteAllTextAsync(Path.Combine(documents.FullName, "page.md"), "# Page\n\nThe answer is 42.\n", cancellationToken);
         var source = await TokenSource.StartAsync();

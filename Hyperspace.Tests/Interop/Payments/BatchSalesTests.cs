@@ -227,7 +227,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(("HTTP 503", runs), ((await shop.SendAsync(deposit)).Summary, shop.Runs));
 
         await shop.Chain.FundAsync(shop.Wallet, 0);
-        Assert.Equal("10000", (await shop.SendAsync(deposit)).Summary);
+        Assert.Equal("10000", (await Eventually.PollAsync(() => shop.SendAsync(deposit), response => response.Status != 503)).Summary);
         Assert.Equal(Funds - Deposit, await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
     }
 

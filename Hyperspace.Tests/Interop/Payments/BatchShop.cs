@@ -99,7 +99,9 @@ public sealed class BatchShop : IAsyncLifetime
         }
 
         // The first response can precede the escrow's verification on a loaded machine.
-        await Eventually.TrueAsync(async () => (await SendAsync(null)).Required!["accepts"]!.AsArray().Any(a => (string?)a!["scheme"] == "batch-settlement"));
+        await Eventually.TrueAsync(async () =>
+            !_usesFacilitator || (await SendAsync(null)).Required?["accepts"]!.AsArray().Any(a => (string?)a!["scheme"] == "batch-settlement") == true
+        );
     }
 
     internal Task<BatchResponse> SendAsync(JsonObject? payload, string query = "lighthouse", string? key = null) =>

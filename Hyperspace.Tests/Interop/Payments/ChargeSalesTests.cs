@@ -179,8 +179,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
             payment["accepted"]!["amount"] = $"{transferred}";
             Assert.Null(
                 (
-                    await FacilitatorClient.SettleAsync(
-                        await shop.GetFacilitatorUrlAsync(),
+                    await new FacilitatorClient(shop.Settings.All[0], TimeProvider.System).SettleAsync(
                         payment["payload"]!.AsObject(),
                         payment["accepted"]!.AsObject(),
                         default
@@ -232,7 +231,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Assert.Null(shop.Settings.Update([shop.Chain.Options with { FacilitatorUrl = facilitator, PayoutAddress = Payout }]));
 
     private async Task<JsonNode?> GetUptoOfferAsync(string tool = "docs") =>
-        (await shop.PayAsync(null, tool: tool)).Required!["accepts"]!.AsArray().SingleOrDefault(offer => (string?)offer!["scheme"] == "upto");
+        (await shop.PayAsync(null, tool: tool)).Required?["accepts"]!.AsArray().SingleOrDefault(offer => (string?)offer!["scheme"] == "upto");
 
     private async Task<string> SignUptoAsync(Payer payer, string tool = "docs")
     {
