@@ -41,13 +41,15 @@ public class ClusterSettingsTests
             WithChain(
                 $$"""
                 {"chain": "base", "payout": "0x{{Payout}}", "withdrawDelay": "2d", "confirmations": 77,
-                 "rpcUrl": "http://a/secret", "secondRpcUrl": "http://b/secret", "facilitatorUrl": "http://c/secret"}
+                 "rpcUrl": "http://a/secret", "secondRpcUrl": "http://b/secret", "facilitatorUrl": "http://c/secret", "facilitatorToken": "secret"}
                 """
             )
         );
         Assert.DoesNotContain("secret", published, StringComparison.Ordinal);
 
-        var chain = Assert.Single(ClusterSettings.Apply(WithChain("""{"chain": "base", "rpcUrl": "http://own/"}"""), published).Chains);
+        var own = WithChain("""{"chain": "base", "rpcUrl": "http://own/", "facilitatorUrl": "http://own/", "facilitatorToken": "own"}""");
+        var chain = Assert.Single(ClusterSettings.Apply(own, published).Chains);
+        Assert.Equal("own", chain.FacilitatorToken);
         Assert.Equal(("own", 2, 77), (chain.RpcUrl.Host, chain.WithdrawDelay.Days, chain.Confirmations));
         Assert.Equal(Payout, Convert.ToHexString(chain.PayoutAddress!.Value.Span));
         Assert.Null(chain.Escrow);

@@ -31,6 +31,20 @@ public class ChainsFileTests
         Assert.Equal((0, null), (chains[2].Confirmations, chains[2].Escrow));
     }
 
+    [Theory]
+    [InlineData("none", "secret", "needs a facilitatorUrl")]
+    [InlineData("http://user:password@127.0.0.1:1", "secret", "cannot be combined")]
+    [InlineData("http://127.0.0.1:1", "secret\\nHost: other", "printable ASCII")]
+    public void Unusable_facilitator_token_is_rejected_without_being_shown(string url, string token, string problem)
+    {
+        var text = $$"""{"chains": [{"chain": "base", "facilitatorUrl": "{{url}}", "facilitatorToken": "{{token}}"}]}""";
+
+        var message = Assert.Throws<CommandException>(() => ChainsFile.Parse(text, "f")).Message;
+
+        Assert.Contains(problem, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Built_in_chain_defaults_to_the_batch_escrow_and_no_facilitator()
     {

@@ -49,6 +49,26 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
 
     [SkippableFact]
     [Nightly]
+    public async Task Payout_warns_of_the_minimum_and_keeps_a_token_only_for_its_facilitator()
+    {
+        const string Token = "LIVE_API_KEY:0123456789abcdef:fedcba9876543210";
+        var (chain, facilitator) = (await fixture.ChainAsync(), await fixture.FacilitatorAsync());
+        await chain.MineAsync(KnownChains.Base.Confirmations);
+        await facilitator.SetLimitsAsync(new { token = Token });
+        string[] command = ["wallet", "payout", Payout, "--rpc-url", chain.Options.RpcUrl.ToString(), "--data", _data, "--facilitator-url"];
+
+        var first = await Cli.RunAsync(null, [.. command, facilitator.Url.ToString(), "--facilitator-token", Token]);
+        var saved = await File.ReadAllTextAsync(Path.Combine(_data, "chains.json"));
+        var moved = await Cli.RunAsync(null, [.. command, facilitator.Url + "other"]);
+
+        Assert.Matches(@"minimum\s+payment\s+is\s+0.0015", first.Output);
+        Assert.Contains(Token, saved, StringComparison.Ordinal);
+        Assert.DoesNotContain("0123456789abcdef", first.Output + first.Errors, StringComparison.Ordinal);
+        Assert.Matches(@"requires\s+credentials", moved.Output);
+    }
+
+    [SkippableFact]
+    [Nightly]
     public async Task Node_of_another_chain_is_refused_and_nothing_is_saved()
     {
         var chain = await fixture.ChainAsync();

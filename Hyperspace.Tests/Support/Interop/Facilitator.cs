@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Http.Json;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -27,6 +28,14 @@ internal sealed class Facilitator(Process node, Uri url) : IAsyncDisposable
             node.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Sets limits of <c>facilitator.mjs</c>, and resets the others. Returns the paths requested since the previous call.</summary>
+    public async Task<string[]> SetLimitsAsync(object limits)
+    {
+        using var http = new HttpClient();
+        using var response = await http.PutAsJsonAsync(new Uri(url, "limits"), limits);
+        return (await response.Content.ReadFromJsonAsync<string[]>())!;
     }
 
     public async ValueTask DisposeAsync()

@@ -149,7 +149,8 @@ internal sealed class PayShop : IAsyncDisposable
             _engine.Services.GetRequiredService<DailyQuotas>()
         );
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
-        _sales = new ToolSales(new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), PayTo, key, NoLogger.Instance));
+        var routes = new PaymentRoutes(Chain, Chain, PayTo, NoLogger.Instance, TimeProvider.System);
+        _sales = new ToolSales(new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), routes, PayTo, key, NoLogger.Instance));
         _server = await PayServer.StartAsync(socket, options.Pay!, _sales, models: null!, TimeProvider.System, NullLoggerFactory.Instance, default);
     }
 

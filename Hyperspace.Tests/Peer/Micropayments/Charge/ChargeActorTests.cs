@@ -131,6 +131,20 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Payments_that_cannot_finish_delay_no_later_payment()
+    {
+        const int Stuck = 2 * SettlementQueue.MaxRunning;
+        _chain.IsStuck = id => !id.EndsWith("ffff", StringComparison.Ordinal);
+        await Task.WhenAll(Enumerable.Range(1, Stuck).Select(nonce => BuyAsync(nonce, 3000)));
+        var latest = Accept(0xffff, "latest") with { Authorization = _payer.Authorization(0xffff, 1000, Start.AddMinutes(1)) };
+        await AskAsync(latest);
+        await AskAsync(new ChargeCommands.Served(_payer.Key, Id(0xffff)));
+
+        await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 1000);
+        await Eventually.TrueAsync(() => _chain.Submitted.Count == Stuck + 1);
+    }
+
+    [Fact]
     public async Task Payer_is_blocked_after_a_failed_settlement_until_it_succeeds()
     {
         _chain.Outcome = ChainIntentStatus.Rejected;

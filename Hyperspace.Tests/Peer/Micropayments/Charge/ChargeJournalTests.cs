@@ -25,6 +25,7 @@ public class ChargeJournalTests
         ["charge-served:1"] = (new ChargeEvents.Served("p"), "0a0170"),
         ["charge-given-back:1"] = (new ChargeEvents.Refunded("p", "r", DateTimeOffset.UnixEpoch.AddMilliseconds(1)), "0a01701201721801"),
         ["charge-submitted:1"] = (new ChargeEvents.Submitted("p"), "0a0170"),
+        ["charge-broadcast:1"] = (new ChargeEvents.Broadcast("p", "0x1"), "0a01701203307831"),
         ["charge-settled:1"] = (new ChargeEvents.Settled("p", "0x1", "9"), "0a017012033078311a0139"),
         ["charge-failed:1"] = (new ChargeEvents.Failed("p", "r"), "0a0170120172"),
         ["charge-retried:1"] = (new ChargeEvents.Retried("p"), "0a0170"),

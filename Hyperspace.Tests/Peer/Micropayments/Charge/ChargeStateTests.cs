@@ -224,6 +224,38 @@ public class ChargeStateTests
         Assert.NotNull(state.Decide(Accept(2, "b"), Options, Now).Event);
     }
 
+    [Theory]
+    [InlineData("FiatTokenV2: authorization is expired", false, true)]
+    [InlineData("error 0xcd21db4f", false, true)]
+    [InlineData("ERC20: transfer amount exceeds balance", false, false)]
+    [InlineData("a payer's contract claims that the authorization is expired", true, false)]
+    public void Stored_failure_blocks_the_payer_only_if_the_payer_caused_it(string reason, bool isDefault, bool isServed)
+    {
+        var failed = Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1).Apply(new ChargeEvents.Failed(Id(1), reason) { IsDefault = isDefault });
+
+        Assert.All([failed, Restore(failed)], state => Assert.Equal((isServed, 1000UL), (IsServedLater(state), state.ToView().Owed.MicroUnits)));
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void Expired_failure_in_a_snapshot_without_its_cause_blocks_the_payer_only_if_it_was_retried(int attempt, bool isServed)
+    {
+        var state = Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1);
+        var stored = state.Payments[Id(1)] with { Settlement = SettlementStatus.Failed, Attempt = attempt };
+
+        Assert.Equal(isServed, IsServedLater(Restore(state with { Payments = state.Payments.SetItem(Id(1), stored) })));
+    }
+
+    [Fact]
+    public void Open_payment_keeps_its_amount_and_transaction_hash_across_a_retry_and_a_snapshot()
+    {
+        var state = Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1).Apply(new ChargeEvents.Broadcast(Id(1), "0x1"));
+        state = state.Apply(new ChargeEvents.Retried(Id(1)));
+
+        Assert.All([state, Restore(state)], s => Assert.Equal((1000UL, 0UL, "0x1"), (s.UnsettledMicro, s.OwedMicro, s.Payments[Id(1)].TransactionHash)));
+    }
+
     [Fact]
     public void Payment_is_due_at_the_threshold_by_age_or_before_it_expires()
     {
@@ -365,6 +397,15 @@ public class ChargeStateTests
         var decision = state.Decide(Accept(nonce, request, key), Options, Now);
         var id = Assert.IsType<ChargeAccepted>(decision.Reply).PaymentId;
         return state.Apply(decision.Event!) with { InService = state.InService.Add(id) };
+    }
+
+    private static ChargeState Restore(ChargeState state) =>
+        ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(state)))).State;
+
+    private static bool IsServedLater(ChargeState state)
+    {
+        var later = Now.AddHours(1);
+        return state.Decide(Accept(2, "b") with { Authorization = Payer.Authorization(2, 1000, later) }, Options, later).Reply is ChargeAccepted;
     }
 
     private static ChargeState Served(ChargeState state, int nonce) =>

@@ -1,5 +1,6 @@
 // The unmodified x402 facilitator (exact, upto, batch-settlement) for an anvil chain. Prints its URL once it listens.
 // It has no receiver authorizer key, so sellers sign their own claims and refunds. Arguments: RPC_URL [PORT]
+// In front of it are the limits of hosted facilitators. PUT /limits replaces them, and returns the requests since the previous call.
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { x402Facilitator } from '@x402/core/facilitator'
@@ -30,13 +31,57 @@ const signer = toFacilitatorEvmSigner({
 const facilitator = new x402Facilitator()
 for (const Scheme of [ExactEvmScheme, UptoEvmScheme, BatchSettlementEvmScheme]) facilitator.register(`eip155:${id}`, new Scheme(signer))
 
+const defaults = {
+  // Dexter's minimum on Base, which it lists in /supported or reports as null.
+  minimum: 1500,
+  minimumSchemes: ['exact'],
+  listsMinimum: true,
+  transferMethod: null,
+  // Circle's API key. Some facilitators serve /supported without one.
+  token: null,
+  hasPublicList: false,
+  // The number of settlements to answer with 429.
+  busy: 0,
+  isDown: false,
+}
+let limits = { ...defaults }
+let requests = []
+
+async function getSupported() {
+  const supported = await facilitator.getSupported()
+  const kinds = supported.kinds.map(kind => {
+    const extra = { ...kind.extra }
+    if (limits.minimumSchemes.includes(kind.scheme)) extra.minPaymentAmountAtomic = limits.listsMinimum ? String(limits.minimum) : null
+    if (kind.scheme === 'exact' && limits.transferMethod) extra.assetTransferMethod = limits.transferMethod
+    return { ...kind, extra }
+  })
+  return { ...supported, kinds }
+}
+
+async function pay(request, method, refuse) {
+  const { paymentPayload, paymentRequirements } = await json(request)
+  const { scheme, amount } = paymentRequirements
+  if (limits.minimumSchemes.includes(scheme) && Number(amount) < limits.minimum) return refuse('policy:amount_below_floor')
+  return facilitator[method](paymentPayload, paymentRequirements)
+}
+
 const routes = {
-  'GET /supported': () => facilitator.getSupported(),
-  'POST /verify': request => json(request).then(body => facilitator.verify(body.paymentPayload, body.paymentRequirements)),
-  'POST /settle': request => json(request).then(body => facilitator.settle(body.paymentPayload, body.paymentRequirements)),
+  'GET /supported': getSupported,
+  'POST /verify': request => pay(request, 'verify', invalidReason => ({ isValid: false, invalidReason })),
+  'POST /settle': request => pay(request, 'settle', errorReason => ({ success: false, errorReason, transaction: '', network: `eip155:${id}` })),
 }
 const server = createServer(async (request, response) => {
-  const reply = (status, body) => response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
+  const reply = (status, body, headers) => response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify(body))
+  if (request.url === '/limits') {
+    limits = { ...defaults, ...(await json(request)) }
+    return reply(200, requests.splice(0))
+  }
+
+  requests = [...requests.slice(-9999), request.url]
+  const needsToken = limits.token && !(limits.hasPublicList && request.url === '/supported')
+  if (limits.isDown) return reply(503, { error: 'Service unavailable' })
+  if (needsToken && request.headers.authorization !== `Bearer ${limits.token}`) return reply(401, { code: 401, message: 'Invalid credentials.' })
+  if (request.url === '/settle' && limits.busy-- > 0) return reply(429, { code: 429, message: 'Too many requests.' }, { 'retry-after': '1' })
   const route = routes[`${request.method} ${request.url}`]
   try {
     route ? reply(200, await route(request)) : reply(404, { error: 'Not found' })
