@@ -2,6 +2,7 @@ using Akka.Event;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
@@ -74,6 +75,20 @@ internal sealed class ChainRoutes(RouteState initial, IChainProbe probe, ILoggin
     /// <summary>Records that the facilitator did not accept a payment that the chain would execute.</summary>
     public void RecordRefusal(RouteQuery payment, FacilitatorReply reply) =>
         Update(state => state with { History = state.History.Refuse(payment, reply, time.GetUtcNow()) });
+
+    /// <summary>Records the facilitator's answer to an escrow call that the chain would execute. A rejection may concern only that call's channels.</summary>
+    public void RecordEscrowCall(FacilitatorReply reply)
+    {
+        var anyPrice = new RouteQuery(PaymentScheme.Batch, Amount.MaxMicroUnits);
+        if (reply.Fault == FacilitatorFault.None)
+        {
+            RecordSettlement(anyPrice);
+        }
+        else if (reply.Fault != FacilitatorFault.Rejected)
+        {
+            RecordRefusal(anyPrice, reply);
+        }
+    }
 
     private async Task<bool> RequestVerificationAsync(ChargePayment payment, RouteQuery query)
     {

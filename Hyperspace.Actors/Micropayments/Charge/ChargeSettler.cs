@@ -175,7 +175,7 @@ internal sealed class ChargeSettler(
         {
             // The servers behind one URL can disagree for a while about an expiry or a used nonce. Neither is the payer's default.
             var mayHaveExpired = Math.Max(chainTime, (ulong)now.ToUnixTimeSeconds()) + ChargeState.ClockSkew.TotalSeconds >= authorization.ValidBefore;
-            return mayHaveExpired || (MayBeUsed(attempt, error) && await IsFundedAsync(attempt))
+            return mayHaveExpired || (MayBeUsed(payment, error) && await IsFundedAsync(attempt))
                 ? attempt.Observe(ChainIntentStatus.Pending)
                 : attempt.Observe(ChainIntentStatus.Rejected, error: error);
         }
@@ -190,8 +190,10 @@ internal sealed class ChargeSettler(
         return attempt.Observe(ChainIntentStatus.Rejected, error: ChargeEvents.Failed.ExpiredReason) with { IsExpired = isExcused };
     }
 
-    private static bool MayBeUsed(Attempt attempt, string? error) =>
-        attempt.Payment.TransactionHash is not null || error?.EndsWith("authorization is used or canceled", StringComparison.Ordinal) == true;
+    // Permit2 passes on the error of a payer's own contract, so only the token's text is trusted.
+    private static bool MayBeUsed(ChargePayment payment, string? error) =>
+        payment.TransactionHash is not null
+        || (payment.Authorization.Settler is null && error?.EndsWith("authorization is used or canceled", StringComparison.Ordinal) == true);
 
     private static async Task<bool> IsFundedAsync(Attempt attempt) =>
         await attempt.Chain.GetTokenBalanceAsync(Hex.Parse(attempt.Payment.Authorization.From), default) >= attempt.Payment.Micro;

@@ -40,6 +40,12 @@ internal sealed class PaymentRoutes(IChains chains, IChainProbe probe, ReadOnlyM
     {
         lock (_gate)
         {
+            // The late answer of a facilitator that the owner has since replaced must not reset the new routes.
+            if (!ReferenceEquals(chains.Find(chain.ChainId)?.Options, chain))
+            {
+                return new(new RouteState(chain, Hex.Encode(wallet.Span)), probe, log, time);
+            }
+
             if (!_chains.TryGetValue(chain.ChainId, out var routes) || !ReferenceEquals(routes.State.Chain, chain))
             {
                 _chains[chain.ChainId] = routes = new(new RouteState(chain, Hex.Encode(wallet.Span)), probe, log, time);
