@@ -14,6 +14,9 @@ internal sealed record EscrowServices(IWallet Wallet, ChainSubmitter Submitter, 
 {
     /// <summary>The quotas that limit the gas spent for strangers, or null outside a peer.</summary>
     public DailyQuotas? Quotas { get; init; }
+
+    /// <summary>The routes of HTTP sales, which learn from the facilitator's answers, or null if the process has none.</summary>
+    public Charge.PaymentRoutes? Routes { get; init; }
 }
 
 /// <summary>The timeouts of escrow operations. Register an instance as a service to replace the defaults.</summary>

@@ -55,6 +55,7 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
             )
             {
                 Quotas = provider.GetService<DailyQuotas>(),
+                Routes = provider.GetService<Charge.PaymentRoutes>(),
             }
         );
 
