@@ -13,7 +13,6 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
@@ -86,6 +85,19 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
         Assert.DoesNotContain("exact", await GetSchemesAsync());
         Assert.Matches($"cannot buy 'count'.*{cause}", diagnosis);
         Assert.DoesNotContain("0123456789abcdef", diagnosis, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Batch_settlement_is_withdrawn_after_the_facilitator_rejects_the_token()
+    {
+        await StartAsync(0.005m, new { token = "another", hasPublicList = true });
+        var buyer = new BatchBuyer("rejected token", _options, Get<PeerIdentity>().Wallet.Address, _payout);
+        await _chain.MintAsync(buyer.Terms.Payer.Memory, 1_000_000);
+
+        using var response = await PostAsync(X402Headers.Write(BatchBuyer.ToPayment(buyer.Deposit(100_000, 5000), 5000)));
+
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, 0), (response.StatusCode, _tool!.Served));
+        Assert.Empty(await GetSchemesAsync());
     }
 
     [SkippableFact]
@@ -285,7 +297,7 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     }
 
     private async Task<string> DiagnoseAsync() =>
-        string.Join('\n', (await Get<PeerDiagnosis>().DiagnoseAsync(default)).Findings.Select(finding => $"{finding.Problem} {finding.Remedy}"));
+        string.Join('\n', (await CallAsync("node.diagnose", new { }))["findings"]!.AsArray().Select(found => $"{found!["problem"]} {found["remedy"]}"));
 
     private Task<ChargeView> SettleAsync() =>
         Get<IReadOnlyActorRegistry>().Get<ActorKeys.Charges>().Ask<ChargeView>(new ChargeCommands.Settle(_payer.Key), HangGuard.Timeout);
