@@ -102,7 +102,7 @@ internal sealed partial class BatchEscrow
             _ => ((BatchOperation.Payout)operation).Claims[0].Voucher,
         };
         var reply = await BatchFacilitator.SendAsync(Chain, calls, voucher, _services.Time).ConfigureAwait(false);
-        _services.Routes?.For(Chain).RecordEscrowCall(reply);
+        _services.Observer?.RecordEscrowCall(Chain, reply);
         return new Attempt(reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.", reply.MayHaveSubmitted);
     }
 

@@ -15,8 +15,8 @@ internal sealed record EscrowServices(IWallet Wallet, ChainSubmitter Submitter, 
     /// <summary>The quotas that limit the gas spent for strangers, or null outside a peer.</summary>
     public DailyQuotas? Quotas { get; init; }
 
-    /// <summary>The routes of HTTP sales, which learn from the facilitator's answers, or null if the process has none.</summary>
-    public Charge.PaymentRoutes? Routes { get; init; }
+    /// <summary>The receiver of the facilitator's answers, or null if the process has none.</summary>
+    public Chain.IFacilitatorObserver? Observer { get; init; }
 }
 
 /// <summary>The timeouts of escrow operations. Register an instance as a service to replace the defaults.</summary>

@@ -55,7 +55,7 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
             )
             {
                 Quotas = provider.GetService<DailyQuotas>(),
-                Routes = provider.GetService<Charge.PaymentRoutes>(),
+                Observer = provider.GetService<IFacilitatorObserver>(),
             }
         );
 
