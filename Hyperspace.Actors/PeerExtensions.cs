@@ -144,7 +144,7 @@ public static class PeerExtensions
         services.AddSingleton(options);
         services.AddSingleton(Random.Shared);
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<DailyQuotas>().AddChains().AddSingleton(PaymentRoutes.Create).AddTrust();
+        services.AddSingleton<DailyQuotas>().AddChains().AddSingleton(PaymentRoutes.Create).AddAlias<IFacilitatorObserver, PaymentRoutes>().AddTrust();
         if (options.Cluster is not null)
         {
             services.AddSingleton(s => PeerCluster.For(s.GetRequiredService<ActorSystem>())!);

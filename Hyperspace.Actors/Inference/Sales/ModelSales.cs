@@ -66,17 +66,14 @@ public sealed class ModelSales
         _traffic = traffic;
     }
 
-    /// <summary>The lowest cost of a completion, whose client can disconnect at any time.</summary>
-    internal static Amount MinCost => Amount.MicroUsdc(1);
-
     /// <summary>The models that are for sale, ordered by name.</summary>
     public IEnumerable<ModelOffer> Offers =>
-        _host.Models.Select(model => model.Describe()).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
+        _host.Models.Select(model => model.Describe()).Where(Checkout.Sells).OrderBy(offer => offer.Name, StringComparer.Ordinal);
 
     /// <summary>Returns the reason that a chat request cannot be sold, or null. A model that is not public gets the same error as a missing one.</summary>
     private static ModelError? Validate(ChatRequest chat, SoldModel? model)
     {
-        if (model is null || !IsForSale(model.Offer))
+        if (model is null || !Checkout.Sells(model.Offer))
         {
             return new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models.");
         }
@@ -118,8 +115,6 @@ public sealed class ModelSales
         };
     }
 
-    internal static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
-
     private async Task<SaleResponse?> SellAsync(HttpShop shop, SaleRequest request, Quote? quote)
     {
         var product = quote?.Model.Offer.LedgerName ?? "";
@@ -137,7 +132,7 @@ public sealed class ModelSales
         var checkout = new Checkout(
             shop,
             request,
-            quote is null ? null : new(request.Path, max, description, Digest: null) { MinMicro = MinCost.MicroUnits },
+            quote is null ? null : new(request.Path, max, description, Digest: null) { MinMicro = Checkout.MinCompletionCost.MicroUnits },
             session
         );
         if (checkout.IsSession)

@@ -16,6 +16,7 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// afresh when a chain's settings change. This type is thread-safe.
 /// </summary>
 internal sealed class PaymentRoutes(IChains chains, IChainProbe probe, ReadOnlyMemory<byte> wallet, ILoggingAdapter log, TimeProvider time)
+    : IFacilitatorObserver
 {
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
@@ -66,7 +67,7 @@ internal sealed class PaymentRoutes(IChains chains, IChainProbe probe, ReadOnlyM
     }
 
     /// <summary>Returns the route of a payment on a configured chain.</summary>
-    public async Task<Route> FindAsync(ulong chainId, RouteQuery query)
+    public async Task<CollectionRoute> FindAsync(ulong chainId, RouteQuery query)
     {
         var routes = For(chainId);
         await routes.RefreshAsync(isUrgent: false).ConfigureAwait(false);
@@ -99,6 +100,9 @@ internal sealed class PaymentRoutes(IChains chains, IChainProbe probe, ReadOnlyM
             "The seller cannot collect this payment on chain now, so the call was not run. Nothing was charged. Retry later, or call it from a peer."
         );
     }
+
+    /// <inheritdoc/>
+    public void RecordEscrowCall(ChainOptions chain, FacilitatorReply reply) => For(chain).RecordEscrowCall(reply);
 
     /// <summary>Sets the number of a payer's unsettled payments, for which the wallet's gas is reserved.</summary>
     public void SetUnsettled(PayerKey payer, int count)

@@ -41,7 +41,7 @@ internal sealed record RouteQuery(PaymentScheme Scheme, ulong Micro)
 
 /// <summary>The way to collect a payment.</summary>
 /// <param name="Problem">The reason that the payment cannot be collected, for the peer's owner. Null if it can be collected.</param>
-internal sealed record Route(string? Problem)
+internal sealed record CollectionRoute(string? Problem)
 {
     public bool Exists => Problem is null;
 
@@ -111,7 +111,7 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
     }
 
     /// <summary>Returns the route of a payment.</summary>
-    public Route Find(RouteQuery query, DateTimeOffset now)
+    public CollectionRoute Find(RouteQuery query, DateTimeOffset now)
     {
         var wallet = FindWallet(query.Scheme);
         if (query.Scheme == PaymentScheme.Upto)
@@ -122,7 +122,7 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
         return wallet.Exists || query.Scheme == PaymentScheme.Session ? wallet : Combine(wallet, FindFacilitator(query, now));
     }
 
-    private Route FindUpto(RouteQuery query, Route wallet, DateTimeOffset now)
+    private CollectionRoute FindUpto(RouteQuery query, CollectionRoute wallet, DateTimeOffset now)
     {
         if (!HasUptoContracts)
         {
@@ -146,7 +146,7 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
         return isReliable || !wallet.Exists ? Combine(wallet, facilitator) : wallet;
     }
 
-    private Route FindWallet(PaymentScheme scheme)
+    private CollectionRoute FindWallet(PaymentScheme scheme)
     {
         // One transaction claims all vouchers of a channel, whereas each authorization needs its own.
         var needed = scheme is PaymentScheme.Exact or PaymentScheme.Upto ? Unsettled + 1 : 1;
@@ -159,7 +159,7 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
         };
     }
 
-    private Route FindFacilitator(RouteQuery query, DateTimeOffset now)
+    private CollectionRoute FindFacilitator(RouteQuery query, DateTimeOffset now)
     {
         if (Chain.FacilitatorUrl is null || Support is null)
         {
@@ -190,5 +190,6 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
         };
     }
 
-    private static Route Combine(Route wallet, Route facilitator) => facilitator.Exists ? facilitator : new($"{wallet.Problem} {facilitator.Problem}");
+    private static CollectionRoute Combine(CollectionRoute wallet, CollectionRoute facilitator) =>
+        facilitator.Exists ? facilitator : new($"{wallet.Problem} {facilitator.Problem}");
 }

@@ -49,7 +49,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
     private readonly PayerKey _payer = charge.Authorization.PayerKey;
     private ulong _validBefore = charge.Authorization.ValidBefore;
     private PaymentProblem? _invalid;
-    private Route? _route;
+    private CollectionRoute? _route;
     private bool _wasInterrupted;
 
     public override string Account => _payer.Value;

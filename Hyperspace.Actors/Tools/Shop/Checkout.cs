@@ -6,6 +6,7 @@ using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
@@ -24,7 +25,13 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
     /// <summary>Whether the request's only payment is the credential of an MPP session.</summary>
     public bool IsSession => session is not null && request is { MppCredentials: [_], PaymentSignature: [], XPayment: [] };
 
+    /// <summary>The lowest cost of a chat completion, whose client can disconnect at any time.</summary>
+    public static Amount MinCompletionCost => Amount.MicroUsdc(1);
+
     private PaidStreams Channels => shop.Seller.Channels;
+
+    /// <summary>Returns whether a model is sold over HTTP.</summary>
+    public static bool Sells(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
 
     /// <summary>Verifies the request's signed authorization. Returns the payment, which is not accepted yet, or a problem.</summary>
     public (AuthorizedPayment? Payment, PaymentProblem? Problem) Authorize(string product, string fingerprint, string? key)
@@ -87,7 +94,7 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
 
         return mpp.Count > 0 ? SaleResponses.PaymentRequired(problem, mpp, null) : null;
 
-        IEnumerable<(ChainOptions Chain, Route Route)> Find(PaymentScheme scheme) =>
+        IEnumerable<(ChainOptions Chain, CollectionRoute Route)> Find(PaymentScheme scheme) =>
             chains.Select(state => (state.Chain, Route: state.Find(route!.ToQuery(scheme), shop.Time.GetUtcNow()))).Where(offer => offer.Route.Exists);
 
         List<ulong> GetIds(PaymentScheme scheme) => [.. Find(scheme).Select(offer => offer.Chain.ChainId)];

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -9,7 +8,6 @@ using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Shop;
 
@@ -48,17 +46,18 @@ public sealed class SalesCheck
 
     /// <summary>Checks models.</summary>
     public Task<IReadOnlyList<SalesProblem>> CheckModelsAsync(IEnumerable<ModelOffer> models) =>
-        CheckAsync(models.Where(ModelSales.IsForSale).Select(model => new Offer(model.Name, ModelSales.MinCost, IsMetered: true)));
+        CheckAsync(models.Where(Checkout.Sells).Select(model => new Offer(model.Name, Checkout.MinCompletionCost, IsMetered: true)));
 
     /// <summary>Returns the reason that a chain cannot collect every price, or null if it can. A running peer is not required.</summary>
-    public static async Task<SalesProblem?> CheckChainAsync(ChainOptions chain, ReadOnlyMemory<byte> wallet)
+    public static async Task<SalesProblem?> CheckChainAsync(ChainOptions chain, ReadOnlyMemory<byte> wallet, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(chain);
+        ArgumentNullException.ThrowIfNull(time);
         using var chains = new EvmChains(new PeerOptions { DataDirectory = "", Chains = [chain] });
-        var routes = new PaymentRoutes(chains, new ChainProbe(chains, wallet), wallet, NoLogger.Instance, RealTime.Clock);
+        var routes = new PaymentRoutes(chains, new ChainProbe(chains, wallet), wallet, NoLogger.Instance, time);
         var smallest = new Offer("", new Amount(1, Currency.Parse(chain.Token.Currency)), IsMetered: false);
         var states = await routes.GetAsync(smallest.MinCost.Currency, isUrgent: true).ConfigureAwait(false);
-        return Diagnose(smallest, states, RealTime.Clock.GetUtcNow()) is { } found
+        return Diagnose(smallest, states, time.GetUtcNow()) is { } found
             ? new($"Some HTTP 402 sales would be refused, because their payments could not be collected. {found.Cause}", found.Remedy, IsUnsold: false)
             : null;
     }

@@ -115,7 +115,7 @@ internal sealed class StoppedPeerDiagnosis(
 
         _checked.Add("chain");
         var wallet = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).Wallet.Address;
-        var sales = Task.WhenAll(options.Chains.Where(_ => options.Pay is not null).Select(chain => SalesCheck.CheckChainAsync(chain, wallet)));
+        var sales = Task.WhenAll(options.Chains.Where(_ => options.Pay is not null).Select(chain => SalesCheck.CheckChainAsync(chain, wallet, RealTime.Clock)));
         findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
         findings.AddRange((await sales).OfType<SalesProblem>().Select(ChainFindings.FromSales));
         if (options.Database is null)

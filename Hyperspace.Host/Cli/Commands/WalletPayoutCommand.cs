@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tools.Shop;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -60,7 +61,7 @@ internal static class WalletPayoutCommand
             }
         });
         var delay = WalletReport.GetWithdrawDelay(configured.Chain);
-        if (await SalesCheck.CheckChainAsync(configured.Chain, peer.Address) is { } limit)
+        if (await SalesCheck.CheckChainAsync(configured.Chain, peer.Address, RealTime.Clock) is { } limit)
         {
             configured = configured with { Warnings = [.. configured.Warnings, limit.ToString()] };
         }
