@@ -73,13 +73,17 @@ internal sealed class FacilitatorClient(ChainOptions chain, TimeProvider time)
 
     private static FacilitatorTerms ReadTerms(JsonObject kind)
     {
+        const string Minimum = "minPaymentAmountAtomic";
         var extra = kind["extra"] as JsonObject;
-        var hasMinimum = ulong.TryParse(extra?["minPaymentAmountAtomic"]?.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var minimum);
+        var hasMinimum = ulong.TryParse(extra?[Minimum]?.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var minimum);
         return new(
             hasMinimum ? Math.Min(minimum, Contracts.Money.Amount.MaxMicroUnits) : 0,
             GetString(extra, "assetTransferMethod") is null or "eip3009",
             GetHex(extra, "facilitatorAddress", Secp256k1.AddressSize)
-        );
+        )
+        {
+            HasUnknownMinimum = !hasMinimum && extra?.ContainsKey(Minimum) == true,
+        };
     }
 
     private async Task<FacilitatorReply> PostAsync(string path, string successMember, JsonObject payload, JsonObject requirements, CancellationToken stop)

@@ -41,7 +41,11 @@ internal sealed record FacilitatorReply(string? Error, string? TransactionHash, 
 /// <param name="MinMicro">The minimum payment, or 0 if the facilitator reports none.</param>
 /// <param name="ListsEip3009">False if the facilitator lists only other transfer methods. It may accept EIP-3009 nonetheless.</param>
 /// <param name="Address">The account (<c>0x…</c>) that submits <c>upto</c> payments, if the facilitator reports one.</param>
-internal sealed record FacilitatorTerms(ulong MinMicro, bool ListsEip3009 = true, string? Address = null);
+internal sealed record FacilitatorTerms(ulong MinMicro, bool ListsEip3009 = true, string? Address = null)
+{
+    /// <summary>Whether the facilitator lists a minimum without a figure.</summary>
+    public bool HasUnknownMinimum { get; init; }
+}
 
 /// <summary>The schemes that a facilitator supports on one chain.</summary>
 /// <param name="ChainId">The EIP-155 chain ID.</param>

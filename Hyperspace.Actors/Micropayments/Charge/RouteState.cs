@@ -182,6 +182,12 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
             return new($"The facilitator lists no address for {name}.");
         }
 
+        // A facilitator verifies only a permit's maximum, which says nothing about the smaller amount that the call may cost.
+        if (query.Scheme == PaymentScheme.Upto && terms.HasUnknownMinimum)
+        {
+            return new($"The facilitator does not state its minimum payment for {name}.");
+        }
+
         return new(History.Check(query, now))
         {
             Settler = terms.Address,

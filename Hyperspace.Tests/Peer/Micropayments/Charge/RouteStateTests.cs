@@ -67,6 +67,17 @@ public class RouteStateTests
         Assert.Equal("wallet", Refuse(funded, upto, FacilitatorFault.BelowMinimum).Find(upto, Now.AddDays(1)).Settler);
     }
 
+    [Fact]
+    public void Metered_payment_avoids_a_facilitator_whose_minimum_is_unknown()
+    {
+        var terms = new FacilitatorTerms(0, Address: "facilitator") { HasUnknownMinimum = true };
+        var state = Gasless.Apply(new(Payer.Chain.ChainId, new Dictionary<string, FacilitatorTerms> { ["exact"] = terms, ["upto"] = terms }), Now);
+        var upto = new RouteQuery(PaymentScheme.Upto, 2000);
+
+        Assert.Equal((true, false), (state.Find(Exact, Now).Exists, state.Find(upto, Now).Exists));
+        Assert.Equal("wallet", (state with { GasCapacity = 10 }).Find(upto, Now).Settler);
+    }
+
     private static FacilitatorSupport Support(ulong minimum) =>
         new(
             Payer.Chain.ChainId,
