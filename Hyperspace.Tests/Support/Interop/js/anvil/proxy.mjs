@@ -120,8 +120,8 @@ export async function startProxy(anvilUrl, { port = 0, ...initialLimits } = {}) 
     return isBehind && hashMethods.has(method) && Number(reply.result?.blockNumber ?? reply.result?.number) > head ? { result: null } : reply
   }
 
-  /** @type {(call: { method: string, params?: unknown[] }) => Promise<Reply>} */
-  async function answer({ method, params = [] }) {
+  /** @type {(call: { method: string, params?: unknown[] }, isLagging: boolean) => Promise<Reply>} */
+  async function answer({ method, params = [] }, isLagging) {
     const number = ++counts.requests
     counts.methods[method] = (counts.methods[method] ?? 0) + 1
     const text = JSON.stringify(params).toLowerCase()
@@ -135,9 +135,7 @@ export async function startProxy(anvilUrl, { port = 0, ...initialLimits } = {}) 
     if (limits.rateLimitEvery && number % limits.rateLimitEvery === 0) {
       return { ...rateLimited, retryAfter: ++counts.rateLimited % 4 === 2 ? 1 : undefined }
     }
-
-    // A hash picks the server, because a round robin would send the same request of a polling loop to the same server every time.
-    return serve(method, params, hash('sha256', String(number), 'buffer').readUInt32BE() % limits.servers === 0)
+    return serve(method, params, isLagging)
   }
 
   const controls = {
@@ -171,8 +169,14 @@ export async function startProxy(anvilUrl, { port = 0, ...initialLimits } = {}) 
       const body = await json(incoming)
       const control = incoming.url.match(/^\/proxy\/(\w+)$/)?.[1]
       if (control) return send(200, await controls[control](body))
-      const { status = 200, retryAfter, ...reply } = await answer(body)
-      return send(status, { jsonrpc: '2.0', id: body.id, ...reply }, retryAfter === undefined ? {} : { 'retry-after': retryAfter })
+
+      // A hash picks the server, because a round robin would send the same request of a polling loop to the same server every time.
+      const isLagging = hash('sha256', String(counts.requests), 'buffer').readUInt32BE() % limits.servers === 0
+      const calls = [body].flat()
+      const replies = await Promise.all(calls.map(call => answer(call, isLagging)))
+      const { status = 200, retryAfter } = replies.find(reply => reply.status) ?? {}
+      const responses = replies.map(({ result, error }, index) => ({ jsonrpc: '2.0', id: calls[index].id, result, error }))
+      return send(status, Array.isArray(body) ? responses : responses[0], retryAfter === undefined ? {} : { 'retry-after': retryAfter })
     } catch (error) {
       return send(502, `The test chain's proxy failed: ${error.message}`)
     }
