@@ -79,6 +79,7 @@ public sealed class ChainDeployTests : IDisposable
         {
             await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => peer.CallAsync("wallet.deployEscrow", new { chainId = ChainId })));
 
+            await chain.Proxy.SyncAsync();
             Assert.True((await EscrowDeployment.PlanAsync(chain.Options, peer.GetWallet().Address, default)).Exists);
             Assert.Equal(transactions, await chain.Node.GetTransactionCountAsync(peer.GetWallet().Address, pending: true, default));
             await chain.CallRpcAsync("anvil_setCode", Address, "0x");
