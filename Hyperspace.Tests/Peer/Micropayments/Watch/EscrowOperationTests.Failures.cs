@@ -93,7 +93,7 @@ public sealed partial class EscrowOperationTests
         await blocks.GetAsync(default);
         isLying = false;
 
-        Assert.Contains("is behind", (await Assert.ThrowsAsync<IOException>(() => blocks.GetAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains("is behind", (await Assert.ThrowsAsync<NodeBehindException>(() => blocks.GetAsync(default))).Message, StringComparison.Ordinal);
         time.Offset = 2 * ChainLimits.MaxHeadAge;
         Assert.Equal(await chain.Node.GetBlockNumberAsync(default), (await blocks.GetAsync(default)).Number);
     }
