@@ -14,6 +14,7 @@ internal sealed partial class BatchEscrow
     {
         var started = _services.Time.GetTimestamp();
         (BatchStep Step, ulong Block)? first = null;
+        (BatchState From, long At)? progress = null;
         try
         {
             while (true)
@@ -39,15 +40,14 @@ internal sealed partial class BatchEscrow
                     return (pending, HasNoRoute: false);
                 }
 
+                // A lagging server can still show the state from before a step whose effect another server has shown.
+                var mayLag = progress is var (before, at) && _services.Time.GetElapsedTime(at) < ChainLimits.MaxLag && !operation.HasProgressed(before, state);
+
                 // Steps are signed only from confirmed state, which a reorg cannot make unsafe. Unconfirmed changes may already be this step's effect.
-                if (Chain.Confirmations > 0)
+                if (mayLag || (Chain.Confirmations > 0 && await HasProgressedAsync(operation, state).ConfigureAwait(false)))
                 {
-                    var hasUnconfirmedChange = await HasProgressedAsync(operation, state).ConfigureAwait(false);
-                    if (hasUnconfirmedChange)
-                    {
-                        await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
-                        continue;
-                    }
+                    await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
+                    continue;
                 }
 
                 var obstacle = await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false);
@@ -55,6 +55,8 @@ internal sealed partial class BatchEscrow
                 {
                     return (obstacle, HasNoRoute: !obstacle.IsFailed);
                 }
+
+                progress = (state, _services.Time.GetTimestamp());
             }
         }
         catch (IOException e)
