@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { inspect } from 'node:util'
 import { ViemAdapter } from '@circle-fin/adapter-viem-v2'
 import { Arbitrum, ArbitrumSepolia, Base, BaseSepolia, BridgeKit, type BridgeResult } from '@circle-fin/bridge-kit'
 import { type Hex, type LocalAccount, type Transport, createPublicClient, createWalletClient } from 'viem'
@@ -191,7 +190,7 @@ export class Bridge {
     const nonce = (steps.find(step => step.name === 'fetchAttestation')?.data as { eventNonce: Hex } | undefined)?.eventNonce
     const address = chains[to].cctp.contracts.v2.messageTransmitter
     if (!nonce || !(await this.#client(to).readContract({ address, abi: usedNonces, functionName: 'usedNonces', args: [nonce] }))) {
-      throw new Error(steps.at(-1)?.errorMessage, { cause: steps.at(-1)?.error })
+      throw new Error(steps.at(-1)?.errorMessage)
     }
   }
 
@@ -257,8 +256,8 @@ function notSent(cause: unknown): never {
 const invalid = (name: string, expected: string) => new BridgeError('INVALID_PARAMS', `Invalid ${name}: expected ${expected}.`)
 const sum = (values: bigint[]) => values.reduce((total, value) => total + value, 0n)
 
-// A lagging server can report a nonce that the account has just used.
-const isStaleNonce = (error: Error) => /nonce too low|already known|already imported|replacement transaction underpriced/i.test(inspect(error, { depth: 8 }))
+// A lagging server can report a nonce that the account has just used. The kit keeps only the text of viem's error.
+const isStaleNonce = (error: Error) => /lower than the current nonce|replacement transaction underpriced/i.test(error.message)
 
 // The later lines of viem's errors include the RPC URL, which can contain a key.
 const describe = (cause: unknown) => (cause instanceof Error ? cause.message : String(cause)).split('\n')[0]

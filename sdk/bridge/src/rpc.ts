@@ -15,8 +15,10 @@ type Send = (call: Call) => Promise<unknown>
 
 /** Repeats an action for as long as a lagging server can explain its failure. */
 export function retryWhileLagging<T>(action: () => Promise<T>, isLag: (error: Error) => boolean | Promise<boolean>): Promise<T> {
-  const deadline = performance.now() + maxLagMs
-  return withRetry(action, { delay: lagRetryMs, retryCount: Infinity, shouldRetry: ({ error }) => performance.now() < deadline && isLag(error) })
+  // The time starts at the first failure, because the action may wait long for an attestation.
+  let deadline: number | undefined
+  const hasTime = () => performance.now() < (deadline ??= performance.now() + maxLagMs)
+  return withRetry(action, { delay: lagRetryMs, retryCount: Infinity, shouldRetry: ({ error }) => hasTime() && isLag(error) })
 }
 
 /** Returns whether the node itself answered with an error, other than a revert. Nodes have no common code or text for a block that they lack. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { base, network } from './chains.mjs'
+import { arbitrum, base, network } from './chains.mjs'
 import { balances, interrupt, limit, movedOnce, open, route, steps } from './setup.mjs'
 
 test('a server that is ten blocks behind does not give the burn the nonce of the approval', async () => {
@@ -23,3 +23,11 @@ for (const step of steps) {
     assert.deepEqual(await balances(), movedOnce)
   })
 }
+
+test('an approval and a mint whose nonces a lagging server reported are signed again', async () => {
+  const quote = await open().quote(route)
+  const refusal = { method: 'eth_sendRawTransaction', status: 200, code: -32000, message: 'nonce too low', times: 2 }
+  for (const chain of [base, arbitrum]) chain.proxy.refuse(refusal)
+  await open().send(quote)
+  assert.deepEqual(await balances(), movedOnce)
+})
