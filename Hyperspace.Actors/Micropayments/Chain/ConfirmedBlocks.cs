@@ -141,8 +141,8 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
             if (latest.Number < known?.Number)
             {
                 throw new NodeBehindException(
-                    $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: it is at block {latest.Number}, but block {known.Number} was already read. "
-                        + "Wait for it to catch up, or change the RPC URL."
+                    $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: it is at block {latest.Number}, but block {known.Number} was "
+                        + "already read. Wait for it to catch up, or change the RPC URL."
                 );
             }
 

@@ -59,7 +59,7 @@ internal sealed class LogReader(IEvmNode node, TimeProvider time)
         ReadPagesAsync(filter, first, last, isBackward: true, cancellationToken).SelectMany(page => page);
 
     /// <summary>
-    /// Returns the newest log that the chain's state implies, but searches only the last few pages of a range. Use it only for a log that no payment depends on.
+    /// Returns the newest log that the chain's state implies. It searches only the last few pages of a range, so no payment may depend on the result.
     /// </summary>
     /// <exception cref="IOException">The node failed, or does not show such a log.</exception>
     public async Task<EvmLog> FindRecentAsync(LogFilter filter, ulong first, ulong last, Func<EvmLog, bool>? isMatch = null)
