@@ -15,6 +15,11 @@ internal sealed record LogFilter(ReadOnlyMemory<byte> Contract, params object?[]
 
     /// <summary>Returns the topic of an indexed address.</summary>
     public static string Address(ReadOnlyMemory<byte> address) => Hex.Encode(AbiValue.Fixed(address.Span).Encoded);
+
+    public bool Matches(EvmLog log) =>
+        log.Contract == Hex.Encode(Contract.Span)
+        && log.Topics.Count >= Topics.Length
+        && Topics.Zip(log.Topics).All(pair => pair.First is string[] any ? any.Contains(pair.Second) : pair.First?.Equals(pair.Second) != false);
 }
 
 /// <summary>A log. Its values are lowercase hex (<c>0x…</c>).</summary>

@@ -13,7 +13,7 @@ internal sealed partial class BatchEscrow
     private async Task<(EscrowResult Result, bool HasNoRoute)> ExecuteAsync(BatchOperation operation, bool isPeerOnly = false)
     {
         var started = _services.Time.GetTimestamp();
-        (BatchStep Step, ulong Block)? first = null;
+        Submission? submission = null;
         (BatchState From, long At)? progress = null;
         try
         {
@@ -29,11 +29,11 @@ internal sealed partial class BatchEscrow
 
                 if (step.Result is not null)
                 {
-                    var hash = await FindTransactionAsync(operation, first?.Step.Calls, first?.Block + 1 ?? 0, state).ConfigureAwait(false);
+                    var hash = await FindTransactionAsync(operation, submission ?? new(null, 0, []), state, block).ConfigureAwait(false);
                     return (new EscrowResult(Refusal: null, hash), HasNoRoute: false);
                 }
 
-                first ??= (step, block.Number);
+                submission ??= new(step.Calls, block.Number + 1, []);
                 if (_services.Time.GetElapsedTime(started) >= _services.Timeouts.Operation)
                 {
                     var pending = EscrowResult.Pending($"The {operation.Name} is not confirmed on chain {Chain.ChainId} yet. The peer keeps checking.");
@@ -50,7 +50,7 @@ internal sealed partial class BatchEscrow
                     continue;
                 }
 
-                var obstacle = await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false);
+                var obstacle = await SendAsync(operation, step, state, isPeerOnly, submission.Hashes).ConfigureAwait(false);
                 if (obstacle is not null)
                 {
                     return (obstacle, HasNoRoute: !obstacle.IsFailed);
@@ -90,14 +90,11 @@ internal sealed partial class BatchEscrow
         return true;
     }
 
-    /// <summary>Returns the hash of the transaction that moved an operation's tokens, or null if the node's recent logs do not show it.</summary>
-    /// <param name="operation">The completed operation.</param>
-    /// <param name="calls">The calls that were still needed before the first block, or null if they are unknown.</param>
-    /// <param name="first">The first block that can hold the transaction.</param>
-    /// <param name="state">The confirmed state that shows the operation as completed.</param>
-    private async Task<string?> FindTransactionAsync(BatchOperation operation, BatchCalls? calls, ulong first, BatchState state)
+    /// <summary>Returns the hash of the transaction that moved an operation's tokens, or null if neither a route nor the node's recent logs name it.</summary>
+    private async Task<string?> FindTransactionAsync(BatchOperation operation, Submission submission, BatchState state, EvmBlock block)
     {
-        var (terms, last) = (operation.Terms, state.First.BlockNumber);
+        var (calls, first, hashes) = submission;
+        var (terms, last) = (operation.Terms, block.Number);
         var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
         var payout = new LogFilter(Address, EscrowEvents.Settled, LogFilter.Address(terms.Receiver.Memory), LogFilter.Address(terms.Token.Memory));
         var filter = operation switch
@@ -111,6 +108,15 @@ internal sealed partial class BatchEscrow
         };
         try
         {
+            foreach (var hash in hashes)
+            {
+                var found = await _node.Confirmed.FindReceiptAsync(hash, block, default).ConfigureAwait(false);
+                if (found is var (receipt, mined) && mined.Number >= first && EvmLog.ReadAll(receipt.ReadMember("logs")).Exists(filter.Matches))
+                {
+                    return hash;
+                }
+            }
+
             var isClaim = Equals(filter.Topics[0], EscrowEvents.Claimed);
             var log = await _node.Logs.FindRecentAsync(filter, first, last, isClaim ? IsLatestClaim : null).ConfigureAwait(false);
             return (isClaim ? await _node.Logs.FindFirstAsync(payout, log.Block, last).ConfigureAwait(false) : log).Transaction;
@@ -124,4 +130,10 @@ internal sealed partial class BatchEscrow
         // The log ends with the channel's new total. A lagging server shows only earlier claims.
         bool IsLatestClaim(EvmLog log) => state.Channels.Any(channel => log.Data.EndsWith($"{channel.Settled:x64}", StringComparison.Ordinal));
     }
+
+    /// <summary>What one run of an operation knows about its transactions.</summary>
+    /// <param name="Calls">The calls that were needed at first, or null if there were none.</param>
+    /// <param name="FirstBlock">The first block that can hold the transactions.</param>
+    /// <param name="Hashes">The hashes that the routes reported.</param>
+    private sealed record Submission(BatchCalls? Calls, ulong FirstBlock, List<string> Hashes);
 }

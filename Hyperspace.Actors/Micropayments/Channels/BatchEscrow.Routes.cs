@@ -18,7 +18,8 @@ internal sealed partial class BatchEscrow
     private const int MaxIntentsPerStep = 100;
 
     /// <summary>Tries each submission route until the escrow's state changes. Returns null on success, or a result that explains why no route worked.</summary>
-    private async Task<EscrowResult?> SendAsync(BatchOperation operation, BatchStep step, BatchState state, bool isPeerOnly)
+    /// <remarks>The transaction hashes that the routes report are added to <paramref name="hashes"/>.</remarks>
+    private async Task<EscrowResult?> SendAsync(BatchOperation operation, BatchStep step, BatchState state, bool isPeerOnly, List<string> hashes)
     {
         var calls = step.Calls;
         var data = step.PayerCall;
@@ -55,6 +56,11 @@ internal sealed partial class BatchEscrow
         foreach (var route in GetRoutes(operation, calls, data!, gas, state, isPeerOnly))
         {
             var attempt = await route().ConfigureAwait(false);
+            if (attempt.Hash is { } hash)
+            {
+                hashes.Add(hash);
+            }
+
             if (await HasProgressedAsync(operation, state, attempt.MayBeSent ? _services.Timeouts.Inclusion : default).ConfigureAwait(false))
             {
                 return null;
@@ -103,7 +109,11 @@ internal sealed partial class BatchEscrow
         };
         var reply = await BatchFacilitator.SendAsync(Chain, calls, voucher, _services.Time).ConfigureAwait(false);
         _services.Observer?.RecordEscrowCall(Chain, reply);
-        return new Attempt(reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.", reply.MayHaveSubmitted);
+        return new Attempt(
+            reply.Error ?? "The facilitator reported success, but the chain does not show the transaction.",
+            reply.MayHaveSubmitted,
+            reply.TransactionHash
+        );
     }
 
     private async Task<Attempt> SendFromWalletAsync(BatchOperation operation, BatchCalls? calls, byte[] data, ulong gas, BatchState state)
@@ -119,7 +129,11 @@ internal sealed partial class BatchEscrow
         }
 
         var result = await _services.Submitter.RunAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
-        return new Attempt(result.Refusal?.Message ?? "The node does not show the effect of a confirmed transaction.", MayBeSent: result.Refusal is null);
+        return new Attempt(
+            result.Refusal?.Message ?? "The node does not show the effect of a confirmed transaction.",
+            MayBeSent: result.Refusal is null,
+            result.TransactionHash
+        );
     }
 
     /// <summary>Checks the wallet's gas, and charges a payout that earns little to the strangers' quota. Returns the problem, or null on success.</summary>
@@ -258,5 +272,6 @@ internal sealed partial class BatchEscrow
     /// <summary>The outcome of one route.</summary>
     /// <param name="Problem">The message to report if the escrow's state does not change.</param>
     /// <param name="MayBeSent">Whether a transaction may have been sent. If true, the caller waits before trying the next route.</param>
-    private sealed record Attempt(string Problem, bool MayBeSent);
+    /// <param name="Hash">The transaction hash that the route reported, or null. It is unverified.</param>
+    private sealed record Attempt(string Problem, bool MayBeSent, string? Hash = null);
 }

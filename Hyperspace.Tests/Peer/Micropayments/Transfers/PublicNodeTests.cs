@@ -1,5 +1,9 @@
 using System.Security.Cryptography;
+using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Cli.Commands;
@@ -14,6 +18,7 @@ namespace Hyperspace.Tests.Micropayments.Transfers;
 public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(usesTcp: true), IClassFixture<BaseChainFixture>
 {
     private const ulong FundsMicro = 5_000_000;
+    private static readonly ProxyRefusal NoLogs = new("eth_getLogs", int.MaxValue, Status: 200, Code: -32601, Message: "the method does not exist");
     private LocalChain _chain = null!;
     private TestPeer _payer = null!;
     private TestPeer _payee = null!;
@@ -26,7 +31,7 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
         await StartAsync(hasGas, confirmations: 1);
         await _payer.PayOnCreditAsync(_payee, 0.1m);
         var order = await _payer.PlanAsync(_payee);
-        await _chain.Proxy.RefuseAsync(new("eth_getLogs", int.MaxValue, Status: 200, Code: -32601, Message: "the method does not exist"));
+        await _chain.Proxy.RefuseAsync(NoLogs);
 
         await using (await _chain.Proxy.PauseBlocksAsync())
         {
@@ -87,6 +92,23 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
         Assert.Empty((await _payer.CallAsync("ledger.debts", new { })).AsArray());
     }
 
+    [SkippableTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Deposit_is_posted_with_its_hash_on_a_node_without_logs(bool hasGas)
+    {
+        await StartAsync(hasGas, areStrangers: true);
+        await _chain.Proxy.RefuseAsync(NoLogs);
+
+        await _payer.OpenChannelAsync(_payee, 0.5m, chain: 8453);
+
+        await _payer.AuditAsync();
+        var account = Account.Wallet(8453, _chain.Options.Token.Address.Span).Name;
+        var ledger = await _payer.Get<IReadOnlyActorRegistry>().GetAsync<ActorKeys.Ledger>();
+        var line = Assert.Single((await ledger.Ask<LedgerStatement>(new LedgerCommands.GetStatement(account, null, 0, 10), HangGuard.Timeout)).Lines);
+        Assert.True((await _chain.Node.GetReceiptAsync(Hex.Parse(line.Transaction!.Hash), default))!.Succeeded);
+    }
+
     [SkippableFact]
     [Nightly]
     public async Task Transfer_whose_nonce_another_program_replaces_is_sent_once_with_a_new_nonce()
@@ -108,7 +130,7 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
 
     [SkippableFact]
     [Nightly]
-    public async Task Income_is_paid_only_when_a_server_ten_blocks_behind_shows_the_tokens()
+    public async Task Income_is_paid_only_when_a_server_that_lags_by_seconds_shows_the_tokens()
     {
         await StartAsync(hasGas: true, confirmations: KnownChains.Base.Confirmations, areStrangers: true);
         await using var lag = await _chain.Proxy.SetLimitsAsync(new(Lag: 10));
@@ -119,7 +141,8 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
         await Eventually.TrueAsync(async () => (await _payee.CallAsync("ledger.income", new { })).AsArray().Any(sum => (decimal)sum!["paid"]! > 0));
 
         var balance = new { to = Hex.Encode(_chain.Options.Token.Address.Span), data = Hex.Encode(TokenCalls.BalanceOf(_payee.GetWallet().Address.Span)) };
-        var seen = await _chain.CallRpcAsync("eth_call", balance, RpcValue.Format(await _chain.Node.GetBlockNumberAsync(default) - 10));
+        var head = await _chain.Node.Confirmed.GetAsync(default);
+        var seen = await _chain.CallRpcAsync("eth_call", balance, RpcValue.Format(await _chain.Node.Confirmed.FindFirstAsync(head.Time - 7, head, default)));
         Assert.Equal(200_000, new AbiWords(RpcValue.ReadData(seen)).UInt256(0));
         await closing;
     }
