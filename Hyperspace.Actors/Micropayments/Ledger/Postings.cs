@@ -102,6 +102,9 @@ internal static class Postings
             or ChannelListEvents.CreditLimitSet => Empty,
             ChannelListEvents.ExternalPaymentRecorded e => FromPayment(e),
 
+            // The wait for a refund can outlast its channel.
+            PayerChannelEvents.RefundAwaited or PayerChannelEvents.RefundDenied when book is null => Empty,
+
             // The channel list posts the payment of a debt.
             TokenTransfer e => e is { Status: TokenTransferStatus.Confirmed, Order.Creditor: null } ? FromTransfer(e) : Empty,
             ChargedPayerEvents.Listed or ChargedPayerEvents.Removed or LedgerEvents.RoundClosed or LedgerEvents.RoundPublished => Empty,

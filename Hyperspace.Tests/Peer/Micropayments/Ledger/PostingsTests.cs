@@ -55,6 +55,14 @@ public class PostingsTests
     }
 
     [Fact]
+    public void Wait_for_a_refund_that_outlasts_its_channel_is_consistent()
+    {
+        object[] events = [new PayerChannelEvents.RefundAwaited("r"), new PayerChannelEvents.RefundDenied("r")];
+
+        Assert.All(events, evt => Assert.True(Postings.FromEvent("payer", book: null, evt) is { Book: null, Entry: null }));
+    }
+
+    [Fact]
     public void Amount_that_a_payee_holds_beyond_its_report_is_owed_and_posted_to_the_channel()
     {
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
