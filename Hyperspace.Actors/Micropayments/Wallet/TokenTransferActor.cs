@@ -42,10 +42,8 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
             _debts.ListAsync(get.Creditor, _state, _stopped.Token).PipeTo(Self, Sender, failure: e => new QueryFailed(e));
         });
         Command<DebtList>(list => Sender.Tell(list));
-
-        // A concurrent command may have started the same transfer, and thereby caused the refusal.
-        Command<Rejected>(rejected => Sender.Tell(_state.Decide(rejected.Order, null) is TokenTransferView known ? known : (object)rejected.Refusal));
-        Command<QueryFailed>(failed => Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, $"Nothing was sent. {Describe(failed.Cause)}")));
+        Command<Rejected>(rejected => Refuse(rejected.Order, rejected.Refusal));
+        Command<QueryFailed>(OnQueryFailed);
         Command<Prepared>(OnPrepared);
         Command<Advance>(OnAdvance);
         Command<Advanced>(OnAdvanced);
@@ -96,7 +94,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         }
 
         PrepareAsync(order, _stopped.Token)
-            .PipeTo(Self, Sender, r => r.IsRefused ? new Rejected(order, r.Refusal) : new Prepared(r.Value, lastPayment, isManual), e => new QueryFailed(e));
+            .PipeTo(
+                Self,
+                Sender,
+                r => r.IsRefused ? new Rejected(order, r.Refusal) : new Prepared(r.Value, lastPayment, isManual),
+                e => new QueryFailed(e, order)
+            );
     }
 
     private async Task<Reply<TokenTransfer>> PrepareAsync(TransferOrder order, CancellationToken cancellationToken)
@@ -109,6 +112,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
 
         return await _debts.PrepareAsync(prepared.Value, order.Creditor, cancellationToken);
     }
+
+    private void OnQueryFailed(QueryFailed failed) => Refuse(failed.Order, new(ErrorCodes.PeerUnreachable, $"Nothing was sent. {Describe(failed.Cause)}"));
+
+    // A concurrent command may have started the same transfer meanwhile.
+    private void Refuse(TransferOrder? order, Refusal refusal) =>
+        Sender.Tell(order is not null && _state.Decide(order, null) is TokenTransferView known ? known : (object)refusal);
 
     private void OnPrepared(Prepared prepared)
     {
@@ -238,7 +247,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
 
     private sealed record Rejected(TransferOrder Order, Refusal Refusal);
 
-    private sealed record QueryFailed(Exception Cause);
+    private sealed record QueryFailed(Exception Cause, TransferOrder? Order = null);
 
     private sealed record Advance(string TransferId, TimeSpan Backoff);
 
