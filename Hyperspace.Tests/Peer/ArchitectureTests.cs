@@ -82,6 +82,8 @@ public partial class ArchitectureTests
     private static readonly string[] RealTimeUsers =
     [
         "Actors/Micropayments/Chain/EvmRpc.cs",
+        "Actors/Micropayments/Chain/NodeConnection.cs",
+        "Actors/Micropayments/Chain/NodeRetries.cs",
         "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
         "Actors/Micropayments/Channels/ChainCheck.cs",
         "Actors/PeerExtensions.cs",

@@ -24,9 +24,68 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     private readonly Lock _gate = new();
     private EvmBlock? _newest;
     private DateTimeOffset _newestAt;
+    private Task _reading = Task.CompletedTask;
+    private Task<EvmBlock>? _nextRead;
 
     /// <summary>Returns the newest confirmed block. Its number is never lower than that of a recent result.</summary>
-    public async Task<EvmBlock> GetAsync(CancellationToken cancellationToken)
+    public Task<EvmBlock> GetAsync(CancellationToken cancellationToken)
+    {
+        // Concurrent callers share the next read. A burst of settlements would otherwise queue so many requests that the node prunes their block meanwhile.
+        lock (_gate)
+        {
+            _reading = _nextRead ??= ReadAfterAsync(_reading);
+            return _nextRead.WaitAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Calls a contract at a confirmed block and returns its return data.</summary>
+    public async Task<byte[]> CallAsync(EvmBlock block, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        object[] arguments = [new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, RpcValue.Format(block.Number)];
+        var result = await CallAsync(node);
+        var other = second is null ? result : await CallAsync(second);
+        return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
+
+        async Task<byte[]> CallAsync(IEvmNode source) =>
+            RpcValue.ReadData(await NodeRetries.WhileBehindAsync(() => source.InvokeAsync("eth_call", cancellationToken, arguments), cancellationToken));
+    }
+
+    /// <summary>
+    /// Returns the receipt of a transaction with its block, or null unless the node shows it in the chain that ends at a confirmed block. A server can still
+    /// return the receipt of a block that a reorganization has removed.
+    /// </summary>
+    public async Task<(JsonElement Receipt, EvmBlock Block)?> FindReceiptAsync(string hash, EvmBlock confirmed, CancellationToken cancellationToken)
+    {
+        var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, hash);
+        if (receipt.ValueKind == JsonValueKind.Null || RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")) is var number && number > confirmed.Number)
+        {
+            return null;
+        }
+
+        var block = await GetBlockAsync(number, cancellationToken);
+        return block.Hash == Hex.Encode(RpcValue.ReadData(receipt.ReadMember("blockHash"))) ? (receipt, block) : null;
+    }
+
+    /// <summary>Returns the number of the first block with a timestamp, or of one shortly before. The timestamp is in Unix seconds.</summary>
+    public async Task<ulong> FindFirstAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
+        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), Math.Max(timestamp, 1) - 1, null, confirmed)).Number;
+
+    /// <summary>Returns the number of the last confirmed block before a timestamp, or of one shortly after. The timestamp is in Unix seconds.</summary>
+    public async Task<ulong> FindLastAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
+        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), timestamp, null, confirmed)).Number;
+
+    private async Task<EvmBlock> ReadAfterAsync(Task previous)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        lock (_gate)
+        {
+            _nextRead = null;
+        }
+
+        return await ReadAsync(CancellationToken.None);
+    }
+
+    private async Task<EvmBlock> ReadAsync(CancellationToken cancellationToken)
     {
         var known = GetKnown();
         var head = await GetHeadAsync(node, "node", known, cancellationToken);
@@ -63,42 +122,6 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
         return block;
     }
 
-    /// <summary>Calls a contract at a confirmed block and returns its return data.</summary>
-    public async Task<byte[]> CallAsync(EvmBlock block, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
-    {
-        object[] arguments = [new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, RpcValue.Format(block.Number)];
-        var result = await ReadAsync(node);
-        var other = second is null ? result : await ReadAsync(second);
-        return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
-
-        async Task<byte[]> ReadAsync(IEvmNode source) =>
-            RpcValue.ReadData(await NodeRetries.WhileBehindAsync(() => source.InvokeAsync("eth_call", cancellationToken, arguments), cancellationToken));
-    }
-
-    /// <summary>
-    /// Returns the receipt of a transaction with its block, or null unless the node shows it in the chain that ends at a confirmed block. A server can still
-    /// return the receipt of a block that a reorganization has removed.
-    /// </summary>
-    public async Task<(JsonElement Receipt, EvmBlock Block)?> FindReceiptAsync(string hash, EvmBlock confirmed, CancellationToken cancellationToken)
-    {
-        var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, hash);
-        if (receipt.ValueKind == JsonValueKind.Null || RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")) is var number && number > confirmed.Number)
-        {
-            return null;
-        }
-
-        var block = await GetBlockAsync(number, cancellationToken);
-        return block.Hash == Hex.Encode(RpcValue.ReadData(receipt.ReadMember("blockHash"))) ? (receipt, block) : null;
-    }
-
-    /// <summary>Returns the number of the first block with a timestamp, or of one shortly before. The timestamp is in Unix seconds.</summary>
-    public async Task<ulong> FindFirstAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
-        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), Math.Max(timestamp, 1) - 1, null, confirmed)).Number;
-
-    /// <summary>Returns the number of the last confirmed block before a timestamp, or of one shortly after. The timestamp is in Unix seconds.</summary>
-    public async Task<ulong> FindLastAsync(ulong timestamp, EvmBlock confirmed, CancellationToken cancellationToken) =>
-        (await BlockSearch.FindAsync(n => GetBlockAsync(n, cancellationToken), timestamp, null, confirmed)).Number;
-
     // Fewer confirmations shorten the time. More do not lengthen it, because a node keeps the state of only its latest blocks.
     private static ulong GetConfirmationSeconds(ChainOptions chain) =>
         KnownChains.Find(chain.ChainId) is { } known
@@ -121,7 +144,7 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
     private async Task<EvmBlock> GetHeadAsync(IEvmNode source, string name, EvmBlock? known, CancellationToken cancellationToken)
     {
-        var head = await NodeRetries.WhileBehindAsync(ReadAsync, cancellationToken);
+        var head = await NodeRetries.WhileBehindAsync(ReadHeadAsync, cancellationToken);
 
         // A chain without confirmations is a development chain, which mines blocks only on demand.
         var age = time.GetUtcNow().ToUnixTimeSeconds() - (double)head.Time;
@@ -135,7 +158,7 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
         return head;
 
-        async Task<EvmBlock> ReadAsync()
+        async Task<EvmBlock> ReadHeadAsync()
         {
             var latest = await ReadBlockAsync(source, "latest", cancellationToken);
             if (latest.Number < known?.Number)

@@ -41,14 +41,17 @@ internal sealed record EvmLog(string Contract, IReadOnlyList<string> Topics, str
 }
 
 /// <summary>
-/// Searches a node's logs in the widest pages that the node accepts. Nodes share no code or wording for a refused range, so any failure narrows the page.
-/// A missing log proves nothing, because a lagging server silently ends a page at its own head. This type is thread-safe.
+/// Searches a node's logs in the widest pages that the node accepts. Nodes share no status, code or wording for a refused range, so any failure that
+/// outlasts the retries narrows the page. A missing log proves nothing, because a lagging server silently ends a page at its own head. This type is
+/// thread-safe.
 /// </summary>
 internal sealed class LogReader(IEvmNode node, TimeProvider time)
 {
     private const ulong MaxPageBlocks = 2000;
-    private const int MaxRecentPages = 32;
-    private const int LaggingPages = 2;
+    private const int NewestPages = 2;
+    private const ulong RecentSeconds = 15 * 60;
+    private const ulong ClockSkewSeconds = 30;
+    private static readonly TimeSpan RecentSearchTimeout = TimeSpan.FromSeconds(15);
 
     // Limits change, and a failure can have had another cause.
     private static readonly TimeSpan RefusalLifetime = TimeSpan.FromMinutes(10);
@@ -64,15 +67,39 @@ internal sealed class LogReader(IEvmNode node, TimeProvider time)
         ReadPagesAsync(filter, first, last, isBackward: true, cancellationToken).SelectMany(page => page);
 
     /// <summary>
-    /// Returns the newest log that the chain's state implies. It searches only the last few pages of a range, so no payment may depend on the result.
+    /// Returns a log that the chain's state implies. The search has a time limit, because a payment may wait for it. No payment may depend on its result.
     /// </summary>
-    /// <exception cref="IOException">The node failed, or does not show such a log.</exception>
-    public async Task<EvmLog> FindRecentAsync(LogFilter filter, ulong first, ulong last, Func<EvmLog, bool>? isMatch = null)
+    /// <param name="filter">The logs to consider.</param>
+    /// <param name="first">The oldest block to search.</param>
+    /// <param name="last">The newest block to search.</param>
+    /// <param name="isMatch">A further condition, or null.</param>
+    /// <param name="sentAt">The approximate time of the transaction in Unix seconds, or null to find the newest log of the last minutes.</param>
+    /// <exception cref="IOException">The node failed, or did not show such a log in time.</exception>
+    public async Task<EvmLog> FindRecentAsync(LogFilter filter, ulong first, ulong last, Func<EvmLog, bool>? isMatch = null, ulong? sentAt = null)
     {
-        return await FindAsync(MaxRecentPages) ?? await ExpectAsync(() => FindAsync(LaggingPages));
+        using var limit = new CancellationTokenSource(RecentSearchTimeout, time);
+        var stop = limit.Token;
+        try
+        {
+            return await FindNewestAsync() ?? await FindOlderAsync() ?? await ExpectAsync(FindNewestAsync, stop);
+        }
+        catch (OperationCanceledException e)
+        {
+            throw new IOException($"The node's logs could not be searched within {RecentSearchTimeout.TotalSeconds} s.", e);
+        }
 
-        ValueTask<EvmLog?> FindAsync(int pages) =>
-            ReadPagesAsync(filter, first, last, isBackward: true, default).Take(pages).SelectMany(page => page).FirstOrDefaultAsync(isMatch ?? (_ => true));
+        ValueTask<EvmLog?> FindNewestAsync() => FindAsync(ReadPagesAsync(filter, first, last, isBackward: true, stop).Take(NewestPages));
+
+        async ValueTask<EvmLog?> FindOlderAsync()
+        {
+            var confirmed = await node.Confirmed.GetAsync(stop);
+            var isDated = sentAt < confirmed.Time;
+            var since = isDated ? sentAt!.Value - ClockSkewSeconds : confirmed.Time - RecentSeconds;
+            var from = Math.Max(first, await node.Confirmed.FindFirstAsync(since, confirmed, stop));
+            return await FindAsync(ReadPagesAsync(filter, from, last, isBackward: !isDated, stop));
+        }
+
+        ValueTask<EvmLog?> FindAsync(IAsyncEnumerable<List<EvmLog>> pages) => pages.SelectMany(page => page).FirstOrDefaultAsync(isMatch ?? (_ => true), stop);
     }
 
     /// <summary>Returns the oldest log of a range, in which the chain's state implies one.</summary>
@@ -124,7 +151,7 @@ internal sealed class LogReader(IEvmNode node, TimeProvider time)
             _widths = GetWidths().Accept(width);
             return page;
         }
-        catch (IOException e) when (e is not NodeBusyException)
+        catch (IOException e)
         {
             if (width == 1)
             {

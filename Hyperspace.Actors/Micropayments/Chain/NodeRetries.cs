@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Micropayments.Chain;
 /// <summary>Repeats requests to a chain's node. That is always safe, because a request either reads, or sends the same signed transaction again.</summary>
 internal static class NodeRetries
 {
-    private static readonly TimeSpan CatchUpInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan FirstCatchUpDelay = TimeSpan.FromMilliseconds(75);
 
     /// <summary>Repeats a request while the node is busy. Throws the last <see cref="NodeBusyException"/> if the next wait would end too late.</summary>
     public static Task<T> WhileBusyAsync<T>(Func<Task<T>> send, TimeSpan maxWait, CancellationToken cancellationToken) =>
@@ -18,9 +18,13 @@ internal static class NodeRetries
     public static Task<T> WhileBehindAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken) =>
         RunAsync(read, e => e is NodeBehindException or EvmRpcException { IsRevert: false }, ChainLimits.MaxLag, cancellationToken);
 
+    /// <summary>Waits for a share of the time that a lagging server may need to catch up.</summary>
+    public static Task LetCatchUpAsync(double share) => Task.Delay(ChainLimits.MaxLag * share, RealTime.Clock);
+
     private static async Task<T> RunAsync<T>(Func<Task<T>> send, Predicate<IOException> isTransient, TimeSpan maxWait, CancellationToken cancellationToken)
     {
         IOException? last = null;
+        var catchUp = FirstCatchUpDelay;
         try
         {
             return await new ModelRetries(Timeout.InfiniteTimeSpan, maxWait, RealTime.Clock).RunAsync(_ => AttemptAsync(), cancellationToken);
@@ -39,7 +43,9 @@ internal static class NodeRetries
             catch (IOException e) when (isTransient(e))
             {
                 last = e;
-                throw new ProviderException(new(FaultKind.Busy, 0, e.Message) { RetryAfter = e is NodeBusyException busy ? busy.RetryAfter : CatchUpInterval });
+                var wait = e is NodeBusyException busy ? busy.RetryAfter : catchUp;
+                catchUp *= 2;
+                throw new ProviderException(new(FaultKind.Busy, 0, e.Message) { RetryAfter = wait });
             }
         }
     }

@@ -118,7 +118,8 @@ internal sealed partial class BatchEscrow
             }
 
             var isClaim = Equals(filter.Topics[0], EscrowEvents.Claimed);
-            var log = await _node.Logs.FindRecentAsync(filter, first, last, isClaim ? IsLatestClaim : null).ConfigureAwait(false);
+            var sentAt = (operation as BatchOperation.Deposit)?.Authorization.ValidBefore - (ulong)ChannelLimits.DepositLifetime.TotalSeconds;
+            var log = await _node.Logs.FindRecentAsync(filter, first, last, isClaim ? IsLatestClaim : null, sentAt).ConfigureAwait(false);
             return (isClaim ? await _node.Logs.FindFirstAsync(payout, log.Block, last).ConfigureAwait(false) : log).Transaction;
         }
         catch (IOException)

@@ -1,7 +1,6 @@
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
@@ -80,7 +79,7 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
         {
             if (search > 0)
             {
-                await Task.Delay(ChainLimits.MaxLag / Repeats, RealTime.Clock);
+                await NodeRetries.LetCatchUpAsync(1.0 / Repeats);
             }
 
             if (await FindUseAsync(first, last) is { } hash)

@@ -89,6 +89,44 @@ public sealed class NodeLimitTests
     }
 
     [Fact]
+    public async Task Log_search_narrows_a_range_that_is_refused_like_a_rate_limit()
+    {
+        await using var node = await StandIn.StartAsync();
+        (node.LogBlocks, node.RetryAfter) = ([50], "60");
+        node.Refuse = (method, arguments) => method == "eth_getLogs" && Width(arguments) > 30 ? Results.StatusCode(429) : null;
+
+        Assert.Equal(50UL, (await node.Rpc.Logs.FindFirstAsync(AnyLog, 0, 99)).Block);
+    }
+
+    [Theory]
+    [InlineData(600, false)]
+    [InlineData(432_000, true)]
+    public async Task Log_from_before_a_restart_is_found_on_a_node_with_a_narrow_range(ulong blocksAgo, bool isDated)
+    {
+        await using var node = await StandIn.StartAsync();
+        node.LogBlocks = [node.Head - blocksAgo];
+        node.Refuse = (method, arguments) => method == "eth_getLogs" && Width(arguments) > 10 ? Results.StatusCode(413) : null;
+
+        var log = await node.Rpc.Logs.FindRecentAsync(AnyLog, 0, node.Head, sentAt: isDated ? node.HeadTime - (blocksAgo / 5) : null);
+
+        Assert.Equal(node.Head - blocksAgo, log.Block);
+    }
+
+    [Fact]
+    public async Task Concurrent_reads_of_the_confirmed_block_share_their_requests()
+    {
+        await using var node = await StandIn.StartAsync(blockMilliseconds: 2000);
+        var started = new TaskCompletionSource();
+        node.Refuse = (_, _) => started.Task.Wait(HangGuard.Timeout) ? null : Results.StatusCode(500);
+
+        var reads = Enumerable.Range(0, 200).Select(_ => node.Rpc.Confirmed.GetAsync(default)).ToList();
+        started.SetResult();
+
+        Assert.Single((await Task.WhenAll(reads)).Distinct());
+        Assert.InRange(node.Count("eth_getBlockByNumber"), 2, 3);
+    }
+
+    [Fact]
     public async Task Log_search_follows_a_limit_that_rises()
     {
         await using var node = await StandIn.StartAsync();
