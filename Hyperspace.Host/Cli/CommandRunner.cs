@@ -53,9 +53,9 @@ internal static class CommandRunner
     private static CommandException DescribeErrors(ParseResult parsed)
     {
         // The parser lists the allowed values on separate lines. Join them into one line.
-        var messages = parsed.Errors.Select(error => error.Message).Distinct();
+        var messages = parsed.Errors.Select(error => PasswordRedactor.Redact(error.Message)).Distinct();
         var words = messages.SelectMany(message => message.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-        var problem = MisspelledOptions.GetSuggestion(parsed) ?? PasswordRedactor.Redact(string.Join(' ', words));
+        var problem = MisspelledOptions.GetSuggestion(parsed) ?? string.Join(' ', words);
         return CommandException.Usage($"{problem} See '{parsed.CommandResult.Command.GetFullName()} --help'.");
     }
 }

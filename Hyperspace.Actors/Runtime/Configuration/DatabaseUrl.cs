@@ -84,6 +84,9 @@ public sealed class DatabaseUrl
         return true;
     }
 
+    /// <summary>Replaces each secret in a URL with asterisks. An invalid URL is replaced entirely, because any part of it may be a password.</summary>
+    public static string Redact(string text) => TryParse(text, out _, out _) ? LibpqUri.Redact(text) : "***";
+
     /// <summary>Returns the URL without the password and the parameters.</summary>
     public override string ToString()
     {

@@ -35,6 +35,23 @@ internal static partial class LibpqUri
         }
     }
 
+    /// <summary>Replaces each secret in a URI that <see cref="Read"/> accepts with asterisks.</summary>
+    public static string Redact(string text)
+    {
+        text = text.Trim();
+        var groups = Syntax().Match(text).Groups;
+        if (groups["query"] is { Success: true } query)
+        {
+            text = text[..query.Index] + string.Join('&', query.Value.Split('&').Select(RedactParameter));
+        }
+
+        return groups["password"] is { Length: > 0 } password ? $"{text[..password.Index]}***{text[(password.Index + password.Length)..]}" : text;
+
+        static string RedactParameter(string part) => part.Split('=', 2) is [var key, _] && IsSecret(Uri.UnescapeDataString(key)) ? $"{key}=***" : part;
+    }
+
+    private static bool IsSecret(string name) => name is "password" or "sslpassword" or "oauth_client_secret" or "scram_client_key" or "scram_server_key";
+
     private static string? ReadQuery(string query, Dictionary<string, string> parameters)
     {
         // After an unescaped '/' or '&', the rest of a password looks like a parameter.
@@ -58,7 +75,7 @@ internal static partial class LibpqUri
             }
 
             parameters[name] = value;
-            mayBeSecret |= name.EndsWith("password", StringComparison.Ordinal);
+            mayBeSecret |= IsSecret(name);
         }
 
         return null;
@@ -68,7 +85,10 @@ internal static partial class LibpqUri
     [GeneratedRegex(
         """
             ^postgres(?:ql)?://
-            (?:(?<user>[^:@/?]*)(?::(?<password>(?:(?![?&]\w*password=)[^@/])*))?@)?
+            (?:(?<user>[^:@/?]*)(?::(?<password>(?:
+                (?![?&][\w%]*(?:p|%70)(?:a|%61)(?:s|%73){2}(?:w|%77)(?:o|%6f)(?:r|%72)(?:d|%64)=)  # An @ in a password parameter does not end a login.
+                [^@/]
+            )*))?@)?
             (?:\[(?<host>[^\]@/]+)\]|(?<host>[^\[:@/?,]*))(?<port>:[^@/?,]*|)
             (?:,(?:\[(?<host>[^\]@/]+)\]|(?<host>[^\[:@/?,]*))(?<port>:[^@/?,]*|))*
             (?:/(?<dbname>[^@?]*))?

@@ -173,7 +173,11 @@ internal static class ConfigCommand
         await cli.PrintAsync(Describe(setting, ConfigurationFile.Read(cli.Data).Get(setting)), Print.Fields);
     }
 
-    private static Row Describe(Setting setting, SettingValue value) => new(setting.Name, PasswordRedactor.Redact(value.Text), value.Source);
+    private static Row Describe(Setting setting, SettingValue value)
+    {
+        var isDatabaseUrl = setting == PeerSettings.Database && value.Text.Length > 0;
+        return new(setting.Name, isDatabaseUrl ? DatabaseUrl.Redact(value.Text) : PasswordRedactor.Redact(value.Text), value.Source);
+    }
 
     /// <summary>Stores changes in the cluster's database and returns all of its settings. Returns null if the peer has not run in a cluster.</summary>
     private static async Task<IReadOnlyDictionary<string, string>?> UpdateClusterAsync(

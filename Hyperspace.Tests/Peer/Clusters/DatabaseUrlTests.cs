@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Clusters;
 
@@ -92,11 +93,52 @@ public class DatabaseUrlTests
 
     [Theory]
     [InlineData("postgres://ada:s3cret@host/peer", "postgres://ada:***@host/peer")]
-    [InlineData("argument 'postgres://ada:s3@cr/et@host/peer'.", "argument 'postgres://ada:***@host/peer'.")]
+    [InlineData("argument 'postgres://ada:s3@cr/et@host/peer'.", "argument '***'.")]
+    [InlineData("argument 'postgres://ada:s3 c'.ret@host/peer'.", "argument 'postgres://ada:***@host/peer'.")]
+    [InlineData("postgres://ada:s3cret", "***")]
+    [InlineData("postgres://host/peer?password=a&s3cret", "***")]
+    [InlineData("host=db password=s3cret", "host=db password=***")]
     [InlineData("/ip4/127.0.0.1/tcp/7421/p2p/12D3KooW", "/ip4/127.0.0.1/tcp/7421/p2p/12D3KooW")]
     [InlineData("http://127.0.0.1:8000/v1,model=a@b", "http://127.0.0.1:8000/v1,model=a@b")]
     [InlineData("argument 'sk_live_s3cret'.", "argument 'sk_***'.")]
     [InlineData("postgres:///peer?password=s3@cret&sslpassword=s3 cret&port=1", "postgres:///peer?password=***&sslpassword=***&port=1")]
     [InlineData("rk_test_s3cret", "rk_***")]
     public void Passwords_and_keys_are_masked_in_printed_text(string text, string printed) => Assert.Equal(printed, PasswordRedactor.Redact(text));
+
+    [Theory]
+    [InlineData("postgres://u:my s3cret@127.0.0.1:1/d", "postgres://u:***@127.0.0.1:1/d")]
+    [InlineData("POSTGRES://my user:s3cret@127.0.0.1:1/d", "POSTGRES://my user:***@127.0.0.1:1/d")]
+    [InlineData("postgres://127.0.0.1:1/d?user=u&pass%77ord=s3cret", "postgres://127.0.0.1:1/d?user=u&pass%77ord=***")]
+    [InlineData("postgres://127.0.0.1:1?%70assword=a@s3cret&ssl%70assword=s3cret", "postgres://127.0.0.1:1?%70assword=***&ssl%70assword=***")]
+    public async Task Commands_with_a_database_url_print_no_secret(string url, string printed)
+    {
+        var data = Directory.CreateTempSubdirectory("hyperspace-url-");
+        try
+        {
+            string[][] commands =
+            [
+                ["config", "set", "database", url],
+                ["config", "get"],
+                ["config", "get", "database", "--json"],
+                ["config", "get", "database", url],
+                ["config", "get", $"--databse={url}"],
+                ["config", "set", "database", $"{url}&s3cret@/@"],
+                ["config", "set", "cluster", url],
+                ["config", "set", "daily-limit", url],
+                ["config", "get", url],
+            ];
+            foreach (var command in commands)
+            {
+                var result = await Cli.RunAsync(new Dictionary<string, string>(), [.. command, "--data", data.FullName]);
+                Assert.False($"{result.Output}{result.Errors}".Contains("s3cret", StringComparison.Ordinal), result.Output + result.Errors);
+            }
+
+            var saved = await Cli.RunAsync(new Dictionary<string, string>(), ["config", "get", "database", "--data", data.FullName]);
+            Assert.Equal(printed, saved.Output.Trim());
+        }
+        finally
+        {
+            data.Delete(recursive: true);
+        }
+    }
 }
