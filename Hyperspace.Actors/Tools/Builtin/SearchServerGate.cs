@@ -4,17 +4,16 @@ using Polly;
 
 namespace Hyperspace.Actors.Tools.Builtin;
 
-/// <summary>The end of a request through a <see cref="SearchServerGate"/>.</summary>
-/// <param name="Read">The response, or null if the server's limit outlasted the call.</param>
-/// <param name="WasLimited">Whether the request met a limit.</param>
+/// <summary>The end of a question's turn in a <see cref="SearchServerGate"/>.</summary>
+/// <param name="HasWaited">Whether the question waited for a limit.</param>
 /// <param name="RetryAfter">The remaining time of the limit, in whole seconds.</param>
-internal sealed record GatedRead(PageRead? Read, bool WasLimited, TimeSpan RetryAfter);
+internal sealed record GatedTurn(bool HasWaited, TimeSpan RetryAfter);
 
 /// <summary>
-/// Bounds the concurrent requests to a search server, and pauses all of them while the server limits one. Unlike a <see cref="RateLimitQueue"/>, the pause
+/// Bounds the concurrent questions to a search server, and pauses all requests to it while it limits one. Unlike a <see cref="RateLimitQueue"/>, the pause
 /// covers every caller and outlives its call, because a wiki counts requests by client. This type is thread-safe.
 /// </summary>
-/// <param name="maxConcurrent">The maximum number of requests in flight.</param>
+/// <param name="maxConcurrent">The maximum number of questions in flight.</param>
 /// <param name="time">The time provider.</param>
 internal sealed class SearchServerGate(int maxConcurrent, TimeProvider time) : IDisposable
 {
@@ -40,17 +39,20 @@ internal sealed class SearchServerGate(int maxConcurrent, TimeProvider time) : I
         }
     }
 
-    /// <summary>Repeats a request while the server limits it, until the deadline of the call.</summary>
+    /// <summary>Gives a question a turn, and another after each limit, until the question is complete or a limit outlasts the call.</summary>
+    /// <param name="resume">Sends the question's remaining requests through <see cref="TrySendAsync"/>. Returns false if a limit interrupted them.</param>
+    /// <param name="call">The scope that holds the call's deadline.</param>
+    /// <param name="cancellationToken">Cancels the waits.</param>
     /// <exception cref="OperationCanceledException">The token was canceled, or the peer began to stop during a wait.</exception>
-    public async Task<GatedRead> SendAsync(Func<Task<PageRead>> send, RateLimitScope call, CancellationToken cancellationToken)
+    public async Task<GatedTurn> RunAsync(Func<Task<bool>> resume, RateLimitScope call, CancellationToken cancellationToken)
     {
-        var wasLimited = false;
-        var retries = new ResiliencePipelineBuilder<PageRead?> { TimeProvider = time }
+        var attempts = 0;
+        var retries = new ResiliencePipelineBuilder<bool> { TimeProvider = time }
             .AddRetry(
                 new()
                 {
                     MaxRetryAttempts = int.MaxValue,
-                    ShouldHandle = retry => new(retry.Outcome is { Exception: null, Result: null } && call.CanWaitFor(Limit)),
+                    ShouldHandle = retry => new(retry.Outcome is { Exception: null, Result: false } && call.CanWaitFor(Limit)),
                     DelayGenerator = _ => new(TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling((Limit.RetryAt - time.GetUtcNow()).TotalMilliseconds)))),
                 }
             )
@@ -61,64 +63,69 @@ internal sealed class SearchServerGate(int maxConcurrent, TimeProvider time) : I
         var stopping = default(CancellationTokenRegistration);
         try
         {
-            var read = await retries.ExecuteAsync(AttemptAsync, waits.Token).ConfigureAwait(false);
+            await retries.ExecuteAsync(AttemptAsync, waits.Token).ConfigureAwait(false);
 
             // The scope would otherwise report any later failure as this limit.
             call.Reset();
-            return new(read, wasLimited, Limit.GetRetryAfter(time.GetUtcNow())!.Value);
+            return new(attempts > 1, Limit.GetRetryAfter(time.GetUtcNow())!.Value);
         }
         finally
         {
             await stopping.DisposeAsync().ConfigureAwait(false);
         }
 
-        async ValueTask<PageRead?> AttemptAsync(CancellationToken _)
+        async ValueTask<bool> AttemptAsync(CancellationToken _)
         {
+            attempts++;
             await stopping.DisposeAsync().ConfigureAwait(false);
-            var read = await TrySendAsync(send, cancellationToken).ConfigureAwait(false);
-            if (read is null)
+            await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
             {
-                wasLimited = true;
-                call.Record(Limit);
-                stopping = call.Draining.Register(waits.Cancel);
+                if (await resume().ConfigureAwait(false))
+                {
+                    return true;
+                }
+            }
+            finally
+            {
+                _slots.Release();
             }
 
-            return read;
+            call.Record(Limit);
+            stopping = call.Draining.Register(waits.Cancel);
+            return false;
+        }
+    }
+
+    /// <summary>Sends one request of a turn. Returns null if the server is paused or has limited the request.</summary>
+    public async Task<PageRead?> TrySendAsync(Func<Task<PageRead>> send)
+    {
+        if (Limit.RetryAt > time.GetUtcNow())
+        {
+            return null;
+        }
+
+        var read = await send().ConfigureAwait(false);
+        lock (_gate)
+        {
+            // Requests that were in flight when a pause began neither double nor reset the backoff.
+            var now = time.GetUtcNow();
+            if (_retryAt <= now)
+            {
+                _backoff = read.IsLimited ? TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, InitialBackoff.Ticks, MaxBackoff.Ticks)) : TimeSpan.Zero;
+            }
+
+            if (!read.IsLimited)
+            {
+                return read;
+            }
+
+            var pause = read.RetryAfter >= MinPause ? read.RetryAfter.Value : _backoff;
+            var retryAt = now + (pause < MaxPause ? pause : MaxPause);
+            _retryAt = retryAt > _retryAt ? retryAt : _retryAt;
+            return null;
         }
     }
 
     public void Dispose() => _slots.Dispose();
-
-    /// <summary>Returns null if the server is paused or has limited the request.</summary>
-    private async Task<PageRead?> TrySendAsync(Func<Task<PageRead>> send, CancellationToken cancellationToken)
-    {
-        await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            if (Limit.RetryAt > time.GetUtcNow())
-            {
-                return null;
-            }
-
-            var read = await send().ConfigureAwait(false);
-            lock (_gate)
-            {
-                if (!read.IsLimited)
-                {
-                    _backoff = TimeSpan.Zero;
-                    return read;
-                }
-
-                _backoff = TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, InitialBackoff.Ticks, MaxBackoff.Ticks));
-                var pause = read.RetryAfter >= MinPause ? read.RetryAfter.Value : _backoff;
-                var retryAt = time.GetUtcNow() + (pause < MaxPause ? pause : MaxPause);
-                _retryAt = retryAt > _retryAt ? retryAt : _retryAt;
-                return null;
-            }
-        }
-        finally
-        {
-            _slots.Release();
-        }
-    }
 }

@@ -25,11 +25,11 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search, TimeProv
     // A wiki's search starts with at most this length, and is halved down to the minimum while the wiki rejects it.
     private const int MaxWikiSearchLength = 300;
     private const int MinSearchLength = 32;
+    private const int MaxConcurrentReads = 3;
     private static readonly Uri Wikipedia = new("https://en.wikipedia.org/w/api.php");
 
     // Wikimedia asks for API requests in series, and for at most three concurrent requests.
-    private readonly SearchServerGate _searches = new(WebSearchApi.IsMediaWiki(search ?? Wikipedia) ? 1 : MaxPages, time);
-    private readonly SearchServerGate _reads = new(2, time);
+    private readonly SearchServerGate _gate = new(WebSearchApi.IsMediaWiki(search ?? Wikipedia) ? 1 : MaxPages, time);
     private readonly string _userAgent = $"hyperspace-web-research/1 ({contact ?? "no contact configured"})";
 
     private Uri Endpoint => search ?? Wikipedia;
@@ -70,41 +70,71 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search, TimeProv
         var maxPages = parameters.GetClampedInt32("pages", DefaultPages, MaxPages);
         using var ownScope = RateLimitScope.Current is null ? new RateLimitScope(ToolLimits.MaxRunDuration, time, cancellationToken) : null;
         var call = RateLimitScope.Current!;
-        var searched = await SearchAsync(query, maxPages, call, cancellationToken).ConfigureAwait(false);
-        var (hits, failure) = ReadHits(searched, maxPages);
+        var searchAsync = CreateSearch(query, maxPages, cancellationToken);
+        IReadOnlyList<SearchHit>? hits = null;
+        ToolRunResult? failure = null;
+        var reads = new PageRead?[maxPages];
+        var turn = await _gate.RunAsync(ResumeAsync, call, cancellationToken).ConfigureAwait(false);
         if (hits is null)
         {
-            return failure!;
+            return failure ?? CreateLimitFailure(turn);
         }
 
-        var read = await Task.WhenAll(hits.Select(hit => ReadAsync(hit.Url, call, cancellationToken))).ConfigureAwait(false);
-        var candidates = hits.Zip(read, (hit, page) => Source.Create(hit, page.Read?.Page?.Page, words));
+        var results = await Task.WhenAll(hits.Select(ReadOtherSiteAsync)).ConfigureAwait(false);
+        var candidates = hits.Zip(results, (hit, read) => Source.Create(hit, read?.Page?.Page, words));
         var sources = candidates.Where(source => source.Passages.Count > 0).ToList();
-        if (sources.Count == 0 && hits.Count > 0)
+        var skipped = results.Count(read => read is null);
+        if (sources.Count > 0 || hits.Count == 0)
         {
-            return Array.Find(read, page => page.Read is null) is { } limited
-                ? CreateLimitFailure(limited)
-                : ToolRunResult.Failure(
-                    ErrorCodes.ToolFailed,
-                    $"The search found {hits.Count} pages, but none could be read. {read[0].Read!.Refusal?.Message}"
-                );
+            return CreateResult(query, sources, turn, skipped);
         }
 
-        return CreateResult(query, sources, searched.WasLimited || read.Any(page => page.WasLimited));
+        return skipped > 0 ? CreateLimitFailure(turn) : CreateNoPassageFailure(results);
+
+        // All requests of a question to the search server share one turn, so that a limit does not leave every waiting question half answered.
+        async Task<bool> ResumeAsync()
+        {
+            if (hits is null && await searchAsync().ConfigureAwait(false) is { } response)
+            {
+                (hits, failure) = ReadHits(response, maxPages);
+            }
+
+            if (hits is null)
+            {
+                return failure is not null;
+            }
+
+            var unread = hits.Index().Where(hit => reads[hit.Index] is null && IsOnSearchServer(hit.Item.Url)).ToList();
+            var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentReads, CancellationToken = cancellationToken };
+            await Parallel
+                .ForEachAsync(unread, options, async (hit, token) => reads[hit.Index] = await TryReadAsync(hit.Item.Url, token).ConfigureAwait(false))
+                .ConfigureAwait(false);
+            return unread.TrueForAll(hit => reads[hit.Index] is not null);
+        }
+
+        async Task<PageRead?> ReadOtherSiteAsync(SearchHit hit, int index) =>
+            IsOnSearchServer(hit.Url) ? reads[index] : await pages.ReadAsync(hit.Url, allowPrivate: false, cancellationToken).ConfigureAwait(false);
     }
 
-    public void Dispose()
-    {
-        _searches.Dispose();
-        _reads.Dispose();
-    }
+    public void Dispose() => _gate.Dispose();
 
     private string ContactHint =>
         contact is null && WebSearchApi.IsMediaWiki(Endpoint)
             ? " Wikipedia allows more requests if this peer's owner names a contact: run 'hyperspace config set search-contact EMAIL', and restart the peer."
             : "";
 
-    private ToolRunResult CreateResult(string query, List<Source> sources, bool wasLimited)
+    private static ToolRunResult CreateNoPassageFailure(PageRead?[] reads)
+    {
+        var readable = reads.Count(read => read?.Page is not null);
+        return ToolRunResult.Failure(
+            ErrorCodes.ToolFailed,
+            readable > 0
+                ? $"The search found {reads.Length} pages and read {readable}, but nothing matched the query's words. Try different words."
+                : $"The search found {reads.Length} pages, but none could be read. {reads[0]?.Refusal?.Message}"
+        );
+    }
+
+    private ToolRunResult CreateResult(string query, List<Source> sources, GatedTurn turn, int skippedPages)
     {
         var text = new StringBuilder();
         foreach (var (index, source) in sources.Index())
@@ -113,14 +143,24 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search, TimeProv
             text.Append($"## {source.Hit.Title}\n\n").AppendJoin("\n\n", cited).Append("\n\n");
         }
 
-        text.Append(wasLimited ? $"[The search server's rate limit delayed this answer.{ContactHint}]\n\n" : "");
+        if (skippedPages > 0)
+        {
+            text.Append($"[Result pages were skipped ({skippedPages}), because the search server's rate limit lasts longer than the timeout allows. ");
+            text.Append($"{GetLimitRemedy(turn)}]\n\n");
+        }
+        else if (turn.HasWaited)
+        {
+            text.Append($"[The search server's rate limit delayed this answer.{ContactHint}]\n\n");
+        }
+
         text.Append(sources.Count == 0 ? "No results were found. Try fewer or different words." : "Sources:\n");
         text.AppendJoin('\n', sources.Select((source, i) => $"[{i + 1}] {source.Hit.Title}: {source.Hit.Url}"));
         var structured = new
         {
             query,
             score = sources.Count > 0 ? 1 : 0,
-            rateLimited = wasLimited,
+            rateLimited = turn.HasWaited || skippedPages > 0,
+            skippedPages,
             sources = sources.Select(source => new
             {
                 title = source.Hit.Title,
@@ -131,22 +171,28 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search, TimeProv
         return ToolRunResult.Success(text.ToString(), JsonSerializer.Serialize(structured));
     }
 
-    // All requests of a question share one turn, so that a limit does not leave every waiting question half answered.
-    private Task<GatedRead> SearchAsync(string question, int maxPages, RateLimitScope call, CancellationToken cancellationToken)
+    /// <summary>Creates a search that returns null if a limit interrupts it, and resumes with the interrupted request when it is called again.</summary>
+    private Func<Task<PageRead?>> CreateSearch(string question, int maxPages, CancellationToken cancellationToken)
     {
         var maxLength = WebSearchApi.IsMediaWiki(Endpoint) ? MaxWikiSearchLength : MaxQuestionLength;
         var matchesAnyWord = false;
-        return _searches.SendAsync(SendAsync, call, cancellationToken);
+        return SendAsync;
 
-        async Task<PageRead> SendAsync()
+        async Task<PageRead?> SendAsync()
         {
             var terms = matchesAnyWord ? SearchTerms.AnyWord(question, maxLength) : SearchTerms.AllWords(question, maxLength);
             var url = WebSearchApi.BuildRequestUri(Endpoint, terms, maxPages);
-            var read = await pages.ReadOnceAsync(url, search is not null, _userAgent, cancellationToken).ConfigureAwait(false);
-            switch (read.Page is null ? SearchOutcome.Final : WebSearchApi.Classify(read.Page.Page.Text))
+            var outcome = SearchOutcome.Final;
+            var read = await _gate
+                .TrySendAsync(async () =>
+                {
+                    var response = await ReadOnceAsync(url, cancellationToken).ConfigureAwait(false);
+                    outcome = response.Page is null ? SearchOutcome.Final : WebSearchApi.Classify(response.Page.Page.Text);
+                    return outcome == SearchOutcome.Limited ? response with { IsLimited = true } : response;
+                })
+                .ConfigureAwait(false);
+            switch (outcome)
             {
-                case SearchOutcome.Limited:
-                    return read with { IsLimited = true };
                 case SearchOutcome.TooLong when terms.Length > MinSearchLength:
                     maxLength = terms.Length / 2;
                     return await SendAsync().ConfigureAwait(false);
@@ -161,36 +207,28 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search, TimeProv
         }
     }
 
-    private async Task<GatedRead> ReadAsync(Uri page, RateLimitScope call, CancellationToken cancellationToken)
-    {
-        if (Uri.Compare(page, Endpoint, UriComponents.SchemeAndServer, UriFormat.Unescaped, StringComparison.OrdinalIgnoreCase) != 0)
-        {
-            return new(await pages.ReadAsync(page, allowPrivate: false, cancellationToken).ConfigureAwait(false), WasLimited: false, TimeSpan.Zero);
-        }
+    private bool IsOnSearchServer(Uri page) =>
+        Uri.Compare(page, Endpoint, UriComponents.SchemeAndServer, UriFormat.Unescaped, StringComparison.OrdinalIgnoreCase) == 0;
 
-        return await _reads
-            .SendAsync(() => pages.ReadOnceAsync(page, search is not null, _userAgent, cancellationToken), call, cancellationToken)
-            .ConfigureAwait(false);
-    }
+    private Task<PageRead> ReadOnceAsync(Uri url, CancellationToken cancellationToken) =>
+        pages.ReadOnceAsync(url, search is not null, _userAgent, cancellationToken);
 
-    private ToolRunResult CreateLimitFailure(GatedRead limited) =>
+    private Task<PageRead?> TryReadAsync(Uri url, CancellationToken cancellationToken) => _gate.TrySendAsync(() => ReadOnceAsync(url, cancellationToken));
+
+    private string GetLimitRemedy(GatedTurn limited) => $"Retry in {limited.RetryAfter.TotalSeconds:0} s, or set a longer timeout.{ContactHint}";
+
+    private ToolRunResult CreateLimitFailure(GatedTurn limited) =>
         ToolRunResult.Failure(
             ErrorCodes.BackendLimited,
-            "The search server's rate limit lasts longer than the timeout allows. Nothing was paid. "
-                + $"Retry in {limited.RetryAfter.TotalSeconds:0} s, or set a longer timeout.{ContactHint}"
+            $"The search server's rate limit lasts longer than the timeout allows. Nothing was paid. {GetLimitRemedy(limited)}"
         ) with
         {
             IsUnsent = true,
             RetryAfter = limited.RetryAfter,
         };
 
-    private (IReadOnlyList<SearchHit>? Hits, ToolRunResult? Failure) ReadHits(GatedRead searched, int maxPages)
+    private (IReadOnlyList<SearchHit>? Hits, ToolRunResult? Failure) ReadHits(PageRead read, int maxPages)
     {
-        if (searched.Read is not { } read)
-        {
-            return (null, CreateLimitFailure(searched));
-        }
-
         if (read.Page is not { } response)
         {
             var remedy = read.HasResponse ? "Retry later" : "Check that this machine is online";

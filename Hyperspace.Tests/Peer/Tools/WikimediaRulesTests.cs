@@ -25,6 +25,7 @@ public sealed class WikimediaRulesTests : IAsyncLifetime
     private readonly List<string> _searches = [];
     private readonly ConcurrentBag<string> _agents = [];
     private readonly ConcurrentQueue<Func<HttpResponse, IResult>> _faults = [];
+    private readonly ConcurrentDictionary<string, string> _limitedPages = [];
     private WebApplication _wiki = null!;
     private (long Minute, int Requests) _window;
     private int _maxLength = 300;
@@ -46,8 +47,10 @@ public sealed class WikimediaRulesTests : IAsyncLifetime
                 }
             );
             site.MapGet("/w/api.php", Search);
-            site.MapGet("/wiki/{title}", () =>
-                Results.Text("<p>Zebras sleep standing up, and only when others of their herd are near to warn them.</p>", "text/html")
+            site.MapGet("/wiki/{title}", (string title, HttpResponse response) =>
+                _limitedPages.TryRemove(title, out var retryAfter)
+                    ? Refuse(response, 429, retryAfter)
+                    : Results.Text("<p>Zebras sleep standing up, and only when others of their herd are near to warn them.</p>", "text/html")
             );
         });
 
@@ -101,6 +104,41 @@ public sealed class WikimediaRulesTests : IAsyncLifetime
             Assert.Matches($"{ErrorCodes.BackendLimited}.*rate limit.*Retry in 60 s.*search-contact", run.Error);
             Assert.Equal((true, TimeSpan.FromMinutes(1)), (run.IsUnsent, run.RetryAfter));
         });
+    }
+
+    [Fact]
+    public async Task Page_limit_that_outlasts_the_call_skips_the_page_and_pauses_searches()
+    {
+        using var tool = CreateTool();
+        _limitedPages["Zebra4"] = "20";
+
+        var first = await RunAsync(tool, Question, TimeSpan.FromSeconds(5));
+        var second = await RunAsync(tool, Question, TimeSpan.FromSeconds(5));
+
+        Assert.Matches("pages were skipped.*Retry in 20 s", first.Content);
+        Assert.DoesNotContain("delayed", first.Content, StringComparison.Ordinal);
+        Assert.Equal((2, TimeSpan.FromSeconds(20)), (_searches.Count, second.RetryAfter));
+    }
+
+    [Fact]
+    public async Task Page_limit_within_the_timeout_is_waited_out_without_another_search()
+    {
+        using var tool = CreateTool();
+        var started = _time.GetUtcNow();
+        _limitedPages["Zebra1"] = "20";
+
+        var run = await RunAsync(tool, Question, TimeSpan.FromMinutes(1));
+
+        Assert.Matches(@"(?s)delayed this answer.*\[4\] Zebra", run.Content);
+        Assert.Equal((2, TimeSpan.FromSeconds(20)), (_searches.Count, _time.GetUtcNow() - started));
+    }
+
+    [Fact]
+    public async Task Readable_pages_without_the_words_report_that_nothing_matched()
+    {
+        using var tool = CreateTool();
+        var run = await RunAsync(tool, "quagga extinction", TimeSpan.FromMinutes(1));
+        Assert.Contains("found 4 pages and read 4, but nothing matched", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
