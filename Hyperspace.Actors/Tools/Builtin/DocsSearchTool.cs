@@ -44,7 +44,7 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
     public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
         var query = parameters.GetStringOrNull("query") ?? "";
-        var words = DocumentText.Tokenize(query);
+        var words = DocumentText.Tokenize(query, splitsAtMarks: true);
         if (words.Count == 0)
         {
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Hyperspace.Actors.Runtime.Common;
 
@@ -83,14 +84,17 @@ internal static class DocumentText
         return passages.ConvertAll(p => p with { Title = name });
     }
 
-    /// <summary>Splits a user's query into distinct words. Keeps only letters and digits, so that the query cannot inject search operators.</summary>
-    public static IReadOnlyList<string> Tokenize(string query, int maxCount = 32)
+    /// <summary>Splits a user's query into distinct words. Keeps only letters, digits and their marks, so that it cannot inject search operators.</summary>
+    /// <param name="query">The query.</param>
+    /// <param name="maxCount">The maximum number of words.</param>
+    /// <param name="splitsAtMarks">Whether a combining mark ends a word, as it does in a <see cref="DocumentIndex"/>.</param>
+    public static IReadOnlyList<string> Tokenize(string query, int maxCount = 32, bool splitsAtMarks = false)
     {
         var words = new List<string>();
         var word = new StringBuilder();
         foreach (var rune in query.EnumerateRunes())
         {
-            if (Rune.IsLetterOrDigit(rune))
+            if (Rune.IsLetterOrDigit(rune) || (!splitsAtMarks && word.Length > 0 && IsMark(rune)))
             {
                 word.Append(rune.ToString());
             }
@@ -108,6 +112,11 @@ internal static class DocumentText
 
         return words.Distinct(StringComparer.OrdinalIgnoreCase).Take(maxCount).ToList();
     }
+
+    /// <summary>Returns whether a character belongs to the letter before it: a combining mark, or a joiner as in Persian and Sinhala.</summary>
+    public static bool IsMark(Rune rune) =>
+        rune.Value is 0x200C or 0x200D
+        || Rune.GetUnicodeCategory(rune) is UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark or UnicodeCategory.EnclosingMark;
 
     private static string? ParseHeading(ReadOnlySpan<char> line)
     {

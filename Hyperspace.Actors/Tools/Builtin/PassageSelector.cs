@@ -1,7 +1,11 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+
 namespace Hyperspace.Actors.Tools.Builtin;
 
 /// <summary>Selects the paragraphs of a document that best match a set of query words.</summary>
-internal static class PassageSelector
+internal static partial class PassageSelector
 {
     private const int MinParagraphLength = 80;
     private const int MaxPassageLength = 700;
@@ -22,7 +26,7 @@ internal static class PassageSelector
     private static double[] Score(List<string> paragraphs, IReadOnlyList<string> words)
     {
         var scores = new double[paragraphs.Count];
-        foreach (var word in words)
+        foreach (var word in words.SelectMany(SplitUnspaced).Distinct(StringComparer.OrdinalIgnoreCase))
         {
             var hits = Enumerable.Range(0, paragraphs.Count).Where(index => ContainsWord(paragraphs[index], word)).ToList();
 
@@ -37,12 +41,25 @@ internal static class PassageSelector
         return scores;
     }
 
+    // In a script without spaces, a "word" is a whole clause that no page repeats, so its pairs of letters are matched instead.
+    private static IEnumerable<string> SplitUnspaced(string word)
+    {
+        int[] starts = UnspacedScript().IsMatch(word) ? [.. StringInfo.ParseCombiningCharacters(word), word.Length] : [];
+        return starts.Length > 2 ? starts.Zip(starts.Skip(2), (start, end) => word[start..end]) : [word];
+    }
+
+    [GeneratedRegex(@"[\p{IsThai}\p{IsLao}\p{IsKhmer}\p{IsMyanmar}\p{IsCJKUnifiedIdeographs}\p{IsHiragana}\p{IsKatakana}]")]
+    private static partial Regex UnspacedScript();
+
+    private static bool IsInsideWord(string paragraph, int at) =>
+        at > 0 && Rune.TryCreate(paragraph[at - 1], out var previous) && (Rune.IsLetterOrDigit(previous) || DocumentText.IsMark(previous));
+
     private static bool ContainsWord(string paragraph, string word)
     {
         var at = paragraph.IndexOf(word, StringComparison.OrdinalIgnoreCase);
         while (at >= 0)
         {
-            if (at == 0 || !char.IsLetterOrDigit(paragraph[at - 1]))
+            if (!IsInsideWord(paragraph, at) || UnspacedScript().IsMatch(word))
             {
                 return true;
             }

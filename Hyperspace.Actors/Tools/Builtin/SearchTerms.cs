@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Runtime.Common;
+using System.Globalization;
 
 namespace Hyperspace.Actors.Tools.Builtin;
 
@@ -19,7 +19,7 @@ internal static class SearchTerms
         foreach (var (index, word) in words.Index().OrderByDescending(word => word.Item.Length))
         {
             // A language without spaces can make the whole question one word.
-            var part = kept.Count == 0 ? Truncation.GetPrefix(word, maxLength).ToString() : word;
+            var part = kept.Count == 0 ? Truncate(word, maxLength) : word;
             if (part.Length <= left)
             {
                 kept.Add(index, part);
@@ -29,4 +29,8 @@ internal static class SearchTerms
 
         return string.Join(separator, kept.Values);
     }
+
+    // The cut falls between text elements, so that no letter loses its marks.
+    private static string Truncate(string word, int maxLength) =>
+        word.Length <= maxLength ? word : word[..StringInfo.ParseCombiningCharacters(word).Last(start => start <= maxLength)];
 }

@@ -32,6 +32,23 @@ public sealed class WebResearchToolTests : IDisposable
         Assert.Equal(1, JsonDocument.Parse(run.Structured!).RootElement.GetProperty("score").GetInt32());
     }
 
+    [Theory]
+    [InlineData("भारत की राजधानी क्या है?", 300, "भारत OR की OR राजधानी OR क्या OR है")]
+    [InlineData("เมืองหลวง ของญี่ปุ่น", 300, "เมืองหลวง OR ของญี่ปุ่น")]
+    [InlineData("cafe\u0301 \u0301 می\u200Cروم", 300, "cafe\u0301 OR می\u200Cروم")]
+    [InlineData("ญี่ปุ่น", 5, "ญี่")]
+    public void Search_terms_keep_marks_in_their_words(string question, int maxLength, string terms) =>
+        Assert.Equal(terms, SearchTerms.AnyWord(question, maxLength));
+
+    [Theory]
+    [InlineData("भारत की राजधानी क्या है", "नई दिल्ली भारत की राजधानी है। ", "भालू रात को जंगल में रहता था। ")]
+    [InlineData("เมืองหลวงของญี่ปุ่นคืออะไร", "โตเกียวเป็นเมืองหลวงของประเทศญี่ปุ่น", "ช้างกินกล้วยทุกวันในป่า")]
+    public void Passage_in_a_script_with_marks_is_selected(string question, string answer, string other)
+    {
+        var paragraphs = new[] { other, answer }.Select(sentence => string.Concat(Enumerable.Repeat(sentence, 5))).ToList();
+        Assert.Equal(paragraphs[1], Assert.Single(PassageSelector.SelectBest(string.Join('\n', paragraphs), DocumentText.Tokenize(question), 2)));
+    }
+
     [Fact]
     public async Task Search_without_results_scores_zero()
     {
