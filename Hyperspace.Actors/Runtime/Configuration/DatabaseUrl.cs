@@ -81,6 +81,11 @@ public sealed class DatabaseUrl
         }
 
         url = new DatabaseUrl(parameters, servers);
+        if (url.Password is null && LibpqPasswordFile.Find(url, getVariable) is [_, ..] password)
+        {
+            parameters["password"] = password;
+        }
+
         return true;
     }
 
@@ -118,7 +123,9 @@ public sealed class DatabaseUrl
                 return "The database parameter host is invalid. Use a host name, an IP address or a socket directory, and pass the port separately.";
             }
 
-            servers.Add(server);
+            var name = hosts.ElementAtOrDefault(i) is [_, ..] named ? named : server.Host;
+            name = name == GetDefaultHost() ? "localhost" : name;
+            servers.Add(name == server.Host ? server : server with { Alias = name });
         }
 
         return null;
@@ -145,6 +152,9 @@ public sealed class DatabaseUrl
 /// <param name="Port">The TCP port, which is also part of a socket's name.</param>
 internal sealed record DatabaseServer(string Host, int Port)
 {
+    /// <summary>The server's name in the password file, or null if that is <see cref="Host"/>. The default socket is named <c>localhost</c>.</summary>
+    public string? Alias { get; init; }
+
     public bool IsSocket => Host is ['/' or '@', ..] || Path.IsPathRooted(Host);
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{(!IsSocket && Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}");

@@ -25,6 +25,9 @@ public sealed class HostedDatabaseTests : IAsyncLifetime
         ("postgres://LOGIN@127.0.0.1:1,SERVER/DB?target_session_attrs=read-write", true, 13),
         ("postgres:///DB?host=127.0.0.1,127.0.0.1&port=1,PORT&user=ada&password=SECRET", true, 13),
         ("postgres://?dbname=DB&hostaddr=127.0.0.1&port=PORT&user=ada&passfile=FILES/pgpass", true, 13),
+        ("postgres://ada@/DB?hostaddr=127.0.0.1&host=localhost&port=PORT", true, 13),
+        ("postgres://ada@/DB?hostaddr=127.0.0.1,127.0.0.1&host=localhost,localhost&port=1,PORT", true, 13),
+        ("postgres://ada@/DB?hostaddr=127.0.0.1&host=127.0.0.2&port=PORT", false, 13),
         ("postgres://LOGIN@/DB?host=SOCKET&port=PORT&sslmode=require", true, 13),
         ("postgres://LOGIN@ESCAPED:PORT/DB", true, 13),
         ("postgres://plain:a#b?c+d@SERVER", true, 13),
@@ -151,6 +154,8 @@ public sealed class HostedDatabaseTests : IAsyncLifetime
         );
         await File.WriteAllTextAsync($"{_files}/pgpass", $"*:*:*:ada:{url.Password}\n");
         await LocalPostgres.RunAsync("chmod", "600", $"{_files}/pgpass");
+        await File.WriteAllTextAsync($"{_files}/.pgpass", $"#*:*:*:*:wrong\nlocalhost:*:other:ada:wrong\nlocalhost:*:{url.Name}:ada:\\{url.Password}:x\n");
+        await LocalPostgres.RunAsync("chmod", "600", $"{_files}/.pgpass");
         await File.WriteAllTextAsync(
             $"{_files}/.pg_service.conf",
             $"[shop]\n# A comment\nhost=127.0.0.1\nport={url.Port}\nuser=trusted\ndbname=plain\n[other]\nport=1\n"
