@@ -29,6 +29,20 @@ internal sealed class DatabaseSecurity(Dictionary<string, string> parameters, Fu
         return ResolveMethods() ?? (Get(Root) == "system" ? ResolveSystemRoot() : ResolveRootFile(namesRoot)) ?? ValidateMode() ?? ValidateClient();
     }
 
+    // File.Exists also returns false for a file in an unreadable folder, which libpq reports.
+    private static bool IsAbsent(string path)
+    {
+        try
+        {
+            _ = File.GetAttributes(path);
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return e is FileNotFoundException or DirectoryNotFoundException;
+        }
+    }
+
     private string? Get(string name) => parameters.GetValueOrDefault(name);
 
     private string? ResolveMethods()
@@ -108,6 +122,15 @@ internal sealed class DatabaseSecurity(Dictionary<string, string> parameters, Fu
         if (Get(Mode) == "disable" || (Get("sslcert") ?? LibpqParameters.GetUserFile("postgresql.crt", getVariable)) is not { } certificate)
         {
             return null;
+        }
+
+        if (IsAbsent(certificate))
+        {
+            // libpq continues without a certificate. Npgsql would load the default one instead, and cannot be told not to.
+            parameters.Remove("sslcert");
+            return (getVariable("PGSSLCERT") ?? LibpqParameters.GetUserFile("postgresql.crt", getVariable)) is null
+                ? null
+                : "The file of the database parameter sslcert (PGSSLCERT) does not exist. Correct its path, or unset PGSSLCERT and remove postgresql.crt.";
         }
 
         if (Get("sslcertmode") == "disable")

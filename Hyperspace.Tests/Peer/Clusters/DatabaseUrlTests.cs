@@ -55,7 +55,7 @@ public class DatabaseUrlTests
     [InlineData("sslnegotiation=direct")]
     [InlineData("sslrootcert=system&sslmode=require")]
     [InlineData("sslrootcert=missing.crt&sslmode=require")]
-    [InlineData("sslcert=missing.crt&sslpassword=s3cret")]
+    [InlineData("sslcert=.&sslpassword=s3cret")]
     [InlineData("hostaddr=127.0.0.1&sslmode=verify-full")]
     [InlineData("require_auth=md5&channel_binding=require")]
     [InlineData("require_auth=md5,!password")]

@@ -35,6 +35,8 @@ public sealed class HostedDatabaseTests : IAsyncLifetime
         ("postgres://LOGIN@SERVER/DB?sslmode=verify-full&sslrootcert=FILES/server.crt", true, 13),
         ("postgres://LOGIN@localhost:PORT/DB?sslmode=verify-ca&sslrootcert=FILES/server.crt", true, 13),
         ("postgres://client@SERVER/DB?sslmode=require&sslcert=FILES/client.crt&sslkey=FILES/client.key", true, 13),
+        ("postgres://LOGIN@SERVER/DB?sslmode=prefer&sslcert=/nonexistent&sslkey=/nonexistent", true, 13),
+        ("postgres://client@SERVER/DB?sslmode=require&sslcert=/nonexistent&sslkey=FILES/client.key", false, 13),
         ("postgres://LOGIN@SERVER/DB?require_auth=scram-sha-256&load_balance_hosts=random", true, 16),
         ("postgres://LOGIN@SERVER/DB?sslrootcert=system", false, 16),
         ("postgres://LOGIN@SERVER/DB?require_auth=!scram-sha-256", false, 16),
