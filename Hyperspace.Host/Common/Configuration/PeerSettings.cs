@@ -491,7 +491,7 @@ internal static class PeerSettings
     /// <exception cref="CommandException">The name is unknown. The message suggests the closest name.</exception>
     public static Setting Get(string name) =>
         All.FirstOrDefault(setting => setting.Name == name)
-        ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. All.Select(setting => setting.Name)], "setting")!);
+        ?? throw CommandException.Usage(NameSuggestions.Validate([PasswordRedactor.Redact(name)], [.. All.Select(setting => setting.Name)], "setting")!);
 
     private static Setting Define<T>(
         string name,

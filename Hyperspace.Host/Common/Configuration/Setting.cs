@@ -10,8 +10,9 @@ internal sealed record SettingValue(string Text, string Source)
     /// <summary>The items of a list.</summary>
     public string[] Items => Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>Creates a usage error that names the source.</summary>
-    public CommandException Error(string message) => CommandException.Usage($"{Source}: {message}");
+    /// <summary>Creates a usage error that names the source. Redacts the recognized secrets wherever the message quotes the value.</summary>
+    public CommandException Error(string message) =>
+        CommandException.Usage($"{Source}: {(Text.Length == 0 ? message : message.Replace(Text, PasswordRedactor.Redact(Text), StringComparison.Ordinal))}");
 
     /// <summary>Creates a usage error that quotes the value. Do not use this method for secrets.</summary>
     public CommandException Invalid(string noun, string expected) => Error($"invalid {noun} '{Text}'. Specify {expected}.");

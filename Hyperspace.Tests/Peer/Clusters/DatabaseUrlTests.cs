@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Clusters;

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Host.Cli.Common;
+namespace Hyperspace.Host.Common;
 
 /// <summary>Redacts tickets, secret keys and the passwords in URLs, such as <c>postgres://user:password@host/name</c>, from printed text.</summary>
 internal static partial class PasswordRedactor
