@@ -97,6 +97,15 @@ internal sealed partial class ChargeActor
             Log.Warning("A payment from {0} expired before this peer could collect it. The payer is still served. Run 'hyperspace doctor'.", _state.PayerKey);
         }
 
+        if (outcome is ChargeEvents.Settled)
+        {
+            _settler.Routes?.Balances.Deduct(_state.Payments[id]);
+        }
+        else
+        {
+            _settler.Routes?.Balances.Remove(_state.Payments[id]);
+        }
+
         _queue.Complete(id);
         _sentAt.Remove(id);
         ApplyAndPersist(outcome);

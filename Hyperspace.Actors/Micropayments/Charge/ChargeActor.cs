@@ -54,6 +54,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private bool _isListed;
     private long _snapshotAt;
     private DateTimeOffset _retriedAt;
+    private ulong _fundsAtRetry;
 
     public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimeouts times, TimeProvider time, IReadOnlyActorRegistry registry, ChargeSettler settler)
         : base("charge-" + payerKey, Journals.Payments)
@@ -84,8 +85,14 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Command<ChargeCommands.GetUsage>(query => PersistAndReply(_state.Decide(query)));
         Command<ChargeCommands.Settle>(_ =>
         {
-            _queue.ResumePending();
-            Settle(_state.GetSettleable(_time.GetUtcNow()));
+            // A sale that is settled immediately must not also poll the node for every earlier sale.
+            var settleable = _state.GetSettleable(_time.GetUtcNow()).ToList();
+            if (settleable.TrueForAll(payment => _state.Submitted.Contains(payment.Authorization.PaymentId)))
+            {
+                _queue.ResumePending();
+            }
+
+            Settle(settleable);
             PersistAndReply(new ChargeDecision(null, _state.ToView()));
         });
         Command<Listed>(OnListed);
@@ -173,8 +180,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         PersistAndReply(decision, sender);
         switch (decision.Reply)
         {
-            case Refusal { Code: ErrorCodes.PayerOwes } when now - _retriedAt >= RetryInterval:
-                _retriedAt = now;
+            case Refusal { Code: ErrorCodes.PayerOwes } when now - _retriedAt >= RetryInterval || accept.Funds.MicroUnits > _fundsAtRetry:
+                (_retriedAt, _fundsAtRetry) = (now, accept.Funds.MicroUnits);
                 foreach (var retried in _state.GetRetries(now))
                 {
                     ApplyAndPersist(retried);

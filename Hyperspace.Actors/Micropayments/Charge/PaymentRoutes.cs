@@ -28,6 +28,9 @@ internal sealed class PaymentRoutes(IChains chains, IChainProbe probe, ReadOnlyM
     private int _unsettled;
     private DateTimeOffset _warnedAt;
 
+    /// <summary>The payers' balances, which sales read and settlements update.</summary>
+    public PayerBalanceCache Balances { get; } = new(chains, time);
+
     /// <summary>Creates the routes of a process.</summary>
     public static PaymentRoutes Create(IServiceProvider services)
     {

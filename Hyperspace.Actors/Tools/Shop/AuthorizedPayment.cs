@@ -40,9 +40,9 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         "An earlier attempt of this request failed or was interrupted, and may have run. Nothing was charged, and its payment will never be collected. "
             + "To run the request again, send it with a new payment and a new idempotency key."
     );
-    private static readonly PaymentProblem Uncollectible = PaymentProblem.InvalidChallenge(
+    private static readonly PaymentProblem Uncollectible = PaymentProblem.Required(
         "The seller cannot collect this payment through its wallet or facilitator now, so the call was not run. Nothing was charged. "
-            + "Choose another option from this response, or retry later."
+            + "The problem is on the seller's side. Choose another option from this response, or retry later."
     );
 
     private readonly ChargeAuthorization _authorization = charge.Authorization;
@@ -128,10 +128,11 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         }
 
         // An empty wallet costs an attacker nothing, so its payments must not use up the facilitator's rate limit.
-        var balance = await shop.GetBalanceAsync(_authorization.ChainId, Authorized.Currency, _authorization.From).ConfigureAwait(false)
-            ?? throw new IOException("The payer's balance could not be read.");
+        var balance = await GetBalanceAsync(Authorized).ConfigureAwait(false) ?? throw new IOException("The payer's balance could not be read.");
         return balance < Authorized || await shop.Routes.For(_authorization.ChainId).VerifyAsync(_authorization).ConfigureAwait(false) ? null : Uncollectible;
     }
+
+    private Task<Amount?> GetBalanceAsync(Amount needed) => shop.GetBalanceAsync(_authorization.ChainId, _authorization.From, needed);
 
     public override async ValueTask<bool> WasAcceptedAsync()
     {
@@ -141,7 +142,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
 
     public override async ValueTask<Refusal?> AcceptAsync(bool isRetry)
     {
-        if (await shop.GetBalanceAsync(_authorization.ChainId, Authorized.Currency, _authorization.From).ConfigureAwait(false) is not { } balance)
+        if (await GetBalanceAsync(Authorized).ConfigureAwait(false) is not { } balance)
         {
             return ChainDown;
         }
@@ -153,6 +154,17 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
             Tool = product,
         };
         var reply = await AskAsync<ChargeAccepted>(accept).ConfigureAwait(false);
+
+        // Earlier payments and debts also need funds, which the payer may have added since the balance was cached.
+        if (
+            reply.Refusal is { Code: ErrorCodes.PaymentInsufficient or ErrorCodes.PayerOwes }
+            && await GetBalanceAsync(balance with { MicroUnits = Amount.MaxMicroUnits }).ConfigureAwait(false) is { } current
+            && current > balance
+        )
+        {
+            reply = await AskAsync<ChargeAccepted>(accept with { Funds = current }).ConfigureAwait(false);
+        }
+
         if (reply.Value is { } accepted)
         {
             RequestId = accepted.PaymentId;

@@ -327,7 +327,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         var amount = ToAmount(deposit.AmountMicro);
-        var holdings = await shop.GetBalanceAsync(payment.Terms.ChainId, amount.Currency, Hex.Encode(payment.Terms.Payer.Span)).ConfigureAwait(false);
+        var holdings = await shop.GetBalanceAsync(payment.Terms.ChainId, Hex.Encode(payment.Terms.Payer.Span), amount).ConfigureAwait(false);
         if (holdings is not { } balance)
         {
             return Refuse(ErrorCodes.PeerUnreachable, "Could not check the balance because the chain is unreachable. Nothing was deposited. Try again.");

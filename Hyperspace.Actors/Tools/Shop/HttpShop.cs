@@ -30,8 +30,6 @@ internal sealed class HttpShop(
     ILoggingAdapter log
 )
 {
-    private readonly PayerBalanceCache _funds = new(chains, seller.Peer.Time);
-
     /// <summary>Raised with the payer and the price in micro-units after a <c>batch-settlement</c> call is charged.</summary>
     public event Action<string, ulong>? Sold;
 
@@ -72,12 +70,12 @@ internal sealed class HttpShop(
         Sold?.Invoke(payer, priceMicro);
     }
 
-    /// <summary>Returns a wallet's token balance, or null if the chain is unreachable.</summary>
-    public async Task<Amount?> GetBalanceAsync(ulong chainId, Currency currency, string address)
+    /// <summary>Returns a wallet's token balance, or null if the chain is unreachable. A balance below <paramref name="needed"/> is recent.</summary>
+    public async Task<Amount?> GetBalanceAsync(ulong chainId, string address, Amount needed)
     {
         try
         {
-            return await _funds.GetBalanceAsync(chainId, currency, address).ConfigureAwait(false);
+            return await routes.Balances.GetBalanceAsync(chainId, address, needed).ConfigureAwait(false);
         }
         catch (IOException)
         {

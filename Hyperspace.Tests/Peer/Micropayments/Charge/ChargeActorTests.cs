@@ -157,6 +157,21 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Defaulted_payment_is_retried_as_soon_as_the_balance_rises()
+    {
+        _chain.Outcome = ChainIntentStatus.Rejected;
+        await BuyAsync(1, 300_000);
+        await Eventually.PollAsync(ViewAsync, view => view.Owed.MicroUnits == 300_000);
+        await AskAsync(Accept(2, "b") with { Funds = Amount.MicroUsdc(0) });
+        await Eventually.PollAsync(ViewAsync, view => view.Owed.MicroUnits == 300_000);
+        _chain.Outcome = ChainIntentStatus.Confirmed;
+
+        await AskAsync(Accept(2, "b"));
+
+        Assert.IsType<ChargeAccepted>(await AskAsync(Accept(2, "b")));
+    }
+
+    [Fact]
     public async Task Unsettled_payments_are_resubmitted_automatically_after_a_restart()
     {
         _chain.Outcome = ChainIntentStatus.Pending;
