@@ -51,7 +51,7 @@ internal sealed record CollectionRoute(string? Problem)
     /// <summary>Whether the wallet cannot replace the facilitator.</summary>
     public bool NeedsFacilitator { get; init; }
 
-    /// <summary>Whether the route may close soon, so that settlement must not wait.</summary>
+    /// <summary>Whether the route may close soon or without notice, so that settlement must not wait.</summary>
     public bool IsAtRisk { get; init; }
 }
 
@@ -60,7 +60,7 @@ internal sealed record CollectionRoute(string? Problem)
 /// <param name="Wallet">The address of this peer's wallet, in lowercase.</param>
 internal sealed record RouteState(ChainOptions Chain, string Wallet)
 {
-    // A facilitator's minimum and the wallet's capacity both follow the gas price, so a margin of less than this factor can vanish within minutes.
+    // The wallet's capacity follows the gas price, so a margin of less than this factor can vanish within minutes.
     private const int SafeFactor = 2;
 
     /// <summary>The number of settlements that the wallet's ETH pays for, or null if the chain has not been read.</summary>
@@ -188,11 +188,12 @@ internal sealed record RouteState(ChainOptions Chain, string Wallet)
             return new($"The facilitator does not state its minimum payment for {name}.");
         }
 
+        // Waiting saves no gas here, and only a settlement shows that the facilitator still works.
         return new(History.Check(query, now))
         {
             Settler = terms.Address,
             NeedsFacilitator = true,
-            IsAtRisk = History.IsInDoubt(query.Scheme) || query.Micro < SafeFactor * terms.MinMicro,
+            IsAtRisk = true,
         };
     }
 

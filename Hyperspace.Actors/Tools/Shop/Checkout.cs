@@ -22,6 +22,9 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
     private const string OnChainPayerPrefix = "eip155:";
     private SessionCredential _credential = null!;
 
+    // The address that signed the request's payment. It is offered only the schemes that can be collected from it.
+    private string? _payer;
+
     /// <summary>Whether the request's only payment is the credential of an MPP session.</summary>
     public bool IsSession => session is not null && request is { MppCredentials: [_], PaymentSignature: [], XPayment: [] };
 
@@ -46,6 +49,7 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
             ([], [], [var payment]) => shop.Charges.VerifyX402Version1(payment, route),
             _ => (null, PaymentProblem.Malformed("Send exactly one of these headers: 'Authorization: Payment', 'PAYMENT-SIGNATURE' or 'X-PAYMENT'.")),
         };
+        _payer = charge?.Authorization.From;
         return (charge is null ? null : new AuthorizedPayment(shop, charge, product, fingerprint, key), problem);
     }
 
@@ -68,7 +72,7 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         }
 
         var chains = await shop.Routes.GetAsync(currency, isUrgent: true).ConfigureAwait(false);
-        var usual = route.ToQuery(route.IsMetered ? PaymentScheme.Upto : PaymentScheme.Exact);
+        var usual = route.ToQuery(route.IsMetered ? PaymentScheme.Upto : PaymentScheme.Exact) with { Payer = _payer };
         return await OfferAsync(problem, increase, chains).ConfigureAwait(false)
             ?? SaleResponses.Refused(shop.Routes.Refuse(string.Join(' ', chains.Select(chain => chain.Find(usual, shop.Time.GetUtcNow()).Problem))));
     }
@@ -95,7 +99,9 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         return mpp.Count > 0 ? SaleResponses.PaymentRequired(problem, mpp, null) : null;
 
         IEnumerable<(ChainOptions Chain, CollectionRoute Route)> Find(PaymentScheme scheme) =>
-            chains.Select(state => (state.Chain, Route: state.Find(route!.ToQuery(scheme), shop.Time.GetUtcNow()))).Where(offer => offer.Route.Exists);
+            chains
+                .Select(state => (state.Chain, Route: state.Find(route!.ToQuery(scheme) with { Payer = _payer }, shop.Time.GetUtcNow())))
+                .Where(offer => offer.Route.Exists);
 
         List<ulong> GetIds(PaymentScheme scheme) => [.. Find(scheme).Select(offer => offer.Chain.ChainId)];
     }

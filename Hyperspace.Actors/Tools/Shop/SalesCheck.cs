@@ -107,6 +107,11 @@ public sealed class SalesCheck
         if (usual.Find(route => route.Route.Exists) is { State: { } open } found)
         {
             var query = new RouteQuery(found.Scheme, offer.MinCost.MicroUnits);
+            if (found.Route.NeedsFacilitator && open.History.GetPayerError(found.Scheme, now) is { } error)
+            {
+                return new(null, $"A payment could not be collected, so its payer's calls are refused. {error}", GetRemedy(open, query));
+            }
+
             var isUncertain = found is { Scheme: PaymentScheme.Exact, Route.NeedsFacilitator: true } && !open.GetTerms(found.Scheme)!.ListsEip3009;
             const string Cause = "The wallet lacks ETH for gas, and the facilitator does not list EIP-3009, so it must verify a payment before a call runs.";
             return isUncertain && !open.History.HasAccepted(query, now) ? new(null, Cause, GetRemedy(open, query)) : null;

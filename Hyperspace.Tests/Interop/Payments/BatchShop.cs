@@ -62,7 +62,9 @@ public sealed class BatchShop : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    internal async Task<Uri> GetFacilitatorUrlAsync() => (await _base.FacilitatorAsync()).Url;
+    internal async Task<Uri> GetFacilitatorUrlAsync() => (await GetFacilitatorAsync()).Url;
+
+    internal Task<Facilitator> GetFacilitatorAsync() => _base.FacilitatorAsync();
 
     /// <summary>Starts the peer if necessary, removes its gas, and returns a buyer that has tokens but no gas.</summary>
     internal async Task<BatchBuyer> CreateBuyerAsync(string label, bool useFacilitator = true, ulong funds = Funds)

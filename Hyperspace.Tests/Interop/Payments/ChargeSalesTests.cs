@@ -22,6 +22,9 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
 {
     private static readonly byte[] Other = [.. Enumerable.Repeat((byte)0x11, 20)];
 
+    // The payout address's balance before the test's sales, which can settle at any time.
+    private System.Numerics.BigInteger _paidOut;
+
     private ReadOnlyMemory<byte> Token => shop.Chain.Options.Token.Address;
 
     [ThoroughFact]
@@ -51,7 +54,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         await RegisterStreamAsync("three", 100, provider.Url);
         var payment = await SignUptoAsync(payer, "three");
         var responses = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => shop.PayAsync(payment, key: "once", tool: "three")));
-        await Eventually.TrueAsync(async () => (await AskAsync(new ChargeCommands.Get(payer.Key))).Unsettled.MicroUnits == 300);
+        await Eventually.PollAsync(() => AskAsync(new ChargeCommands.Get(payer.Key)), view => (view.Unsettled + view.Settled).MicroUnits == 300);
         await shop.RestartAsync();
 
         Assert.Equal(402, (await shop.PayAsync(payment, "another query", tool: "three")).Status);
@@ -172,10 +175,15 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
     public async Task Used_nonce_counts_as_settled_only_if_it_transferred_the_charge(bool isUpto, ulong transferred)
     {
         var payer = await CreatePayerAsync($"used {isUpto} {transferred}");
+        var facilitator = await shop.GetFacilitatorAsync();
+        var rejecting = new { rejectedPayers = new[] { Hex.Encode(payer.Wallet.Address.Span) } };
+        await facilitator.SetLimitsAsync(rejecting);
         if (isUpto)
         {
             var payment = payer.Upto((await GetUptoOfferAsync())!);
             Assert.Equal(200, (await shop.PayAsync(X402Headers.Write(payment))).Status);
+            await Eventually.PollAsync(() => facilitator.SetLimitsAsync(rejecting), requests => requests.Contains("/settle"));
+            await facilitator.SetLimitsAsync(new { });
             payment["accepted"]!["amount"] = $"{transferred}";
             Assert.Null(
                 (
@@ -224,6 +232,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Configure(await shop.GetFacilitatorUrlAsync());
         await shop.Chain.SendAsync(await shop.Chain.WalletAsync(label), Token, TokenCalls.Approve(Permit2Authorization.Permit2.Span, ulong.MaxValue));
         await Eventually.TrueAsync(async () => await GetUptoOfferAsync() is not null);
+        _paidOut = await shop.Chain.TokensOfAsync(Payout);
         return new Payer(label);
     }
 
@@ -264,9 +273,9 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
 
     private async Task AssertPaysOutAsync(Payer payer, ulong micro)
     {
-        var before = await shop.Chain.TokensOfAsync(Payout);
+        _paidOut += micro;
         Assert.Equal((micro, 0UL), await SettleAsync(payer));
-        Assert.Equal(before + micro, await shop.Chain.TokensOfAsync(Payout));
+        Assert.Equal(_paidOut, await shop.Chain.TokensOfAsync(Payout));
         Assert.Equal(Funds - micro, await shop.Chain.TokensOfAsync(payer.Wallet.Address));
     }
 

@@ -33,6 +33,7 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     private readonly byte[] _payout = RandomNumberGenerator.GetBytes(20);
     private readonly ConcurrentDictionary<string, bool> _receiptsAsked = new();
     private volatile bool _hidesReceipts;
+    private volatile Task _simulationGate = Task.CompletedTask;
     private LocalChain _chain = null!;
     private Facilitator _facilitator = null!;
     private CountingTool? _tool;
@@ -134,6 +135,50 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     }
 
     [SkippableFact]
+    public async Task Revoked_token_stops_sales_at_the_first_settlement()
+    {
+        await StartAsync(0.01m, new { });
+        await BuyAsync(1, 10_000);
+        await AssertCollectedAsync(10_000);
+        await _facilitator.SetLimitsAsync(new { token = "another", hasPublicList = true });
+
+        await BuyAsync(1, 10_000);
+
+        await Eventually.PollAsync(DiagnoseAsync, text => text.Contains("rejected the credentials", StringComparison.Ordinal));
+        Assert.Equal([503], await BuyAsync(1, 10_000));
+    }
+
+    [SkippableFact]
+    public async Task Rejected_settlement_is_reported_and_its_payer_is_served_after_the_recovery()
+    {
+        await StartAsync(0.01m, new { rejectedPayers = new[] { Hex.Encode(_payer.Wallet.Address.Span) } });
+        Assert.Equal([200], await BuyAsync(1, 10_000));
+        await Eventually.PollAsync(DiagnoseAsync, text => text.Contains("kyt_risk_detected", StringComparison.Ordinal));
+
+        using var refused = await PostAsync(Sign(10_000, uint.MaxValue));
+        Assert.Contains("on the seller", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.DoesNotContain("exact", GetSchemes(refused));
+
+        await _facilitator.SetLimitsAsync(new { });
+        await AssertCollectedAsync(10_000);
+        Assert.DoesNotContain("HTTP 402", await DiagnoseAsync(), StringComparison.Ordinal);
+        Assert.Equal([200], await BuyAsync(1, 10_000));
+    }
+
+    [SkippableFact]
+    public async Task Spent_wallet_is_refused_until_it_is_refilled()
+    {
+        await StartAsync(10m, new { });
+        await BuyAsync(1, 10_000_000);
+        await AssertCollectedAsync(10_000_000);
+        Assert.Equal([402], await BuyAsync(1, 10_000_000));
+
+        await _chain.MintAsync(_payer.Wallet.Address, 10_000_000);
+
+        await Eventually.PollAsync(() => BuyAsync(1, 10_000_000), statuses => statuses is [200]);
+    }
+
+    [SkippableFact]
     public async Task Transaction_hash_survives_a_restart()
     {
         await StartAsync(0.005m, new { });
@@ -155,6 +200,8 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     {
         await StartAsync(0.005m, new { });
         var expiry = Math.Max(await _chain.NowAsync(), (ulong)DateTimeOffset.UtcNow.ToUnixTimeSeconds()) + 600;
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _simulationGate = gate.Task;
         Assert.Equal([200], await BuyAsync(1, 5000, expiry));
         await _facilitator.SetLimitsAsync(new { isDown = true });
         if (isDefault)
@@ -167,6 +214,7 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
             await _chain.AdvanceAsync(TimeSpan.FromHours(1));
         }
 
+        gate.SetResult();
         await Eventually.PollAsync(SettleAsync, view => view.Owed.MicroUnits == 5000);
         await _facilitator.SetLimitsAsync(new { });
 
@@ -247,6 +295,7 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     private async Task<IResult> ForwardAsync(JsonObject request)
     {
         var method = (string)request["method"]!;
+        await (method == "eth_estimateGas" ? _simulationGate : Task.CompletedTask);
         if (method == "eth_getLogs")
         {
             return Results.StatusCode(413);
@@ -264,6 +313,11 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     private async Task<string[]> GetSchemesAsync()
     {
         using var response = await PostAsync(null);
+        return GetSchemes(response);
+    }
+
+    private static string[] GetSchemes(HttpResponseMessage response)
+    {
         var required = response.Headers.TryGetValues(X402Headers.Required, out var values) ? X402Headers.Read(values.Single()) : null;
         return [.. required?["accepts"]!.AsArray().Select(offer => (string)offer!["scheme"]!) ?? []];
     }
@@ -271,17 +325,22 @@ public sealed class HostedFacilitatorTests(BaseChainFixture fixture) : IClassFix
     /// <summary>Pays for calls with the <c>exact</c> scheme, whether or not it is offered. Returns the status codes.</summary>
     private async Task<List<int>> BuyAsync(int count, ulong micro, ulong validBefore = uint.MaxValue)
     {
-        var token = _options.Token;
-        var offer = new X402Requirements(_options.ChainId, micro, token.Address, _payout, 1800, token.Name, token.Version);
         List<int> statuses = [];
         while (statuses.Count < count)
         {
-            var transfer = new TransferAuthorization(_payer.Wallet.Address, _payout, micro, 0, validBefore, RandomNumberGenerator.GetBytes(32));
-            using var response = await PostAsync(new X402Payment(null, offer, _payer.Sign(transfer, _options)).ToHeader());
+            using var response = await PostAsync(Sign(micro, validBefore));
             statuses.Add((int)response.StatusCode);
         }
 
         return statuses;
+    }
+
+    private string Sign(ulong micro, ulong validBefore)
+    {
+        var token = _options.Token;
+        var offer = new X402Requirements(_options.ChainId, micro, token.Address, _payout, 1800, token.Name, token.Version);
+        var transfer = new TransferAuthorization(_payer.Wallet.Address, _payout, micro, 0, validBefore, RandomNumberGenerator.GetBytes(32));
+        return new X402Payment(null, offer, _payer.Sign(transfer, _options)).ToHeader();
     }
 
     private async Task<HttpResponseMessage> PostAsync(string? payment)

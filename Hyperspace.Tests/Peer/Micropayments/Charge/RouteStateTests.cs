@@ -59,6 +59,40 @@ public class RouteStateTests
     }
 
     [Fact]
+    public void Retries_of_rejected_payments_refuse_only_their_payers()
+    {
+        var (second, third, later) = (Exact with { Payer = "second" }, Exact with { Payer = "third" }, Now.AddSeconds(15));
+        var state = Refuse(Refuse(Gasless, Exact, FacilitatorFault.Rejected), second, FacilitatorFault.Rejected);
+
+        state = Refuse(Refuse(state, Exact, FacilitatorFault.Rejected, later), second, FacilitatorFault.Rejected, later);
+
+        Assert.Equal([third], new[] { Exact, second, third }.Where(payment => state.Find(payment, later).Exists));
+    }
+
+    [Fact]
+    public void Settlement_after_a_failure_confines_the_failure_to_its_payer()
+    {
+        var (second, third) = (Exact with { Payer = "second" }, Exact with { Payer = "third" });
+        var state = Refuse(Refuse(Gasless, Exact, FacilitatorFault.Rejected), second, FacilitatorFault.Unavailable);
+        state = state with { History = state.History.Accept(third, isSettled: true, Now) };
+
+        state = Refuse(Refuse(state, second, FacilitatorFault.Unavailable), Exact with { Payer = "fourth" }, FacilitatorFault.Rejected);
+
+        Assert.Equal([third], new[] { Exact, second, third }.Where(payment => state.Find(payment, Now).Exists));
+    }
+
+    [Fact]
+    public void Rejected_payer_is_served_as_soon_as_a_route_exists()
+    {
+        var state = Refuse(Gasless, Exact, FacilitatorFault.Rejected);
+        var recovered = state with { History = state.History.Accept(Exact, isSettled: true, Now) };
+
+        Assert.Equal("Refused.", state.History.GetPayerError(PaymentScheme.Exact, Now.AddDays(1)));
+        Assert.Null(recovered.History.GetPayerError(PaymentScheme.Exact, Now));
+        Assert.All([recovered, state with { GasCapacity = 1 }], open => Assert.True(open.Find(Exact, Now).Exists));
+    }
+
+    [Fact]
     public void Wallet_with_gas_replaces_a_facilitator_that_refused_a_metered_amount()
     {
         var (upto, funded) = (new RouteQuery(PaymentScheme.Upto, 2000), Gasless with { GasCapacity = 10 });
@@ -89,9 +123,9 @@ public class RouteStateTests
             }
         );
 
-    private static RouteState Refuse(RouteState state, RouteQuery payment, FacilitatorFault fault) =>
+    private static RouteState Refuse(RouteState state, RouteQuery payment, FacilitatorFault fault, DateTimeOffset? at = null) =>
         state with
         {
-            History = state.History.Refuse(payment, new FacilitatorReply("Refused.", null, false) { Fault = fault }, Now),
+            History = state.History.Refuse(payment, new FacilitatorReply("Refused.", null, false) { Fault = fault }, at ?? Now),
         };
 }

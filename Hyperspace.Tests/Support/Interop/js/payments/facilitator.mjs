@@ -43,6 +43,8 @@ const defaults = {
   // The number of settlements to answer with 429.
   busy: 0,
   isDown: false,
+  // Lowercase addresses whose payments are verified, but not settled.
+  rejectedPayers: [],
 }
 let limits = { ...defaults }
 let requests = []
@@ -62,6 +64,8 @@ async function pay(request, method, refuse) {
   const { paymentPayload, paymentRequirements } = await json(request)
   const { scheme, amount } = paymentRequirements
   if (limits.minimumSchemes.includes(scheme) && Number(amount) < limits.minimum) return refuse('policy:amount_below_floor')
+  const { from } = paymentPayload.payload.authorization ?? paymentPayload.payload.permit2Authorization ?? {}
+  if (method === 'settle' && limits.rejectedPayers.includes(from?.toLowerCase())) return refuse('kyt_risk_detected')
   return facilitator[method](paymentPayload, paymentRequirements)
 }
 
