@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, beforeEach } from 'node:test'
 import { Bridge } from '@hyperspace/bridge'
+import { isAddressEqual, parseTransaction } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import { defaultLimits } from '../../../Hyperspace.Tests/Support/Interop/js/anvil/proxy.mjs'
 import { arbitrum, base, network } from './chains.mjs'
@@ -37,12 +38,21 @@ afterEach(() => {
   assert.deepEqual(network.blocked, [])
 })
 
+/** Returns the step of a signed transaction. A count of the broadcasts would not do, because a rate limit repeats one. */
+function stepOf(transaction) {
+  const { chainId, to } = parseTransaction(transaction)
+  if (chainId !== base.chainId) return 'mint'
+  return isAddressEqual(to, base.usdcAddress) ? 'approval' : 'burn'
+}
+
 /** Sends a quote, and fails every RPC request from the broadcast of a step onwards. */
 export async function interrupt(quote, step, isBroadcast) {
-  let left = steps.indexOf(step) + 1
-  network.intercept = async ({ method }, send) => {
-    if (left > 0 && (method !== 'eth_sendRawTransaction' || --left > 0)) return send()
-    if (left-- === 0 && isBroadcast) await send()
+  let isDown = false
+  network.intercept = async ({ method, params }, send) => {
+    if (!isDown && (method !== 'eth_sendRawTransaction' || stepOf(params[0]) !== step)) return send()
+    const response = !isDown && isBroadcast ? await send() : undefined
+    if (response?.status === 429) return response
+    isDown = true
     return new Response('', { status: 401 })
   }
   await assert.rejects(open().send(quote), { code: step === 'approval' ? 'NOT_SENT' : 'INTERRUPTED' })
