@@ -38,8 +38,14 @@ public sealed class SharedBackendTests : RealTimeTest
             await Eventually.TrueAsync(async () => (await buyer.CallAsync("tool.discover", new { query = "slow" })).ToJsonString().Contains(toolId));
         }
 
-        var flood = Task.WhenAll(Enumerable.Range(0, ToolLimits.SharedRunsPerServer + 8).Select(_ => InvokeAsync(stranger, waits: true)));
-        await Eventually.TrueAsync(() => Volatile.Read(ref arrived) >= ToolLimits.SharedRunsPerServer);
+        var calls = Enumerable.Range(0, ToolLimits.SharedRunsPerServer + 8).Select(_ => InvokeAsync(stranger, waits: true)).ToList();
+        var (flood, firstEnded) = (Task.WhenAll(calls), Task.WhenAny(calls).Unwrap());
+        await Eventually.TrueAsync(() => Volatile.Read(ref arrived) >= ToolLimits.SharedRunsPerServer || firstEnded.IsCompleted);
+        if (firstEnded.IsCompleted)
+        {
+            Assert.Fail($"A call ended before the backend was released: {await firstEnded}");
+        }
+
         Assert.Equal($"{ToolLimits.SharedRunsPerServer + 1}", await InvokeAsync(member, waits: false));
         release.SetResult();
         Assert.Distinct(await flood);
