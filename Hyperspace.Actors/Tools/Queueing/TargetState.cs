@@ -227,6 +227,7 @@ internal sealed class TargetState(SlotTarget target)
         // Calls that were sent together count as one broken offer.
         var hasBrokenOffer = _reportedSlots > 0 || (wasGranted ? PausedUntil <= now : MayHaveUnusedGrant(now));
         _brokenOffers += hasBrokenOffer ? 1 : 0;
+        _claimsUncertainUntil = default;
         RefusingSince ??= now;
         if (!isAbsent && !wasGranted && _brokenOffers < MaxBrokenOffers)
         {

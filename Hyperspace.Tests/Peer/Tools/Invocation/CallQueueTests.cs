@@ -162,6 +162,19 @@ public class CallQueueTests
     }
 
     [Fact]
+    public void Calls_that_are_refused_together_after_a_withdrawal_count_as_one_broken_offer()
+    {
+        var state = new TargetState(First.Target);
+        Enumerable.Range(0, 4).ToList().ForEach(_ => state.Start(needsSlot: true));
+        (state.Requests[1], state.Requests[2]) = (0, 0);
+        state.OnStatus(1, new SlotStatus { State = SlotState.Granted, Held = 4 }, default);
+        state.Withdraw(default);
+
+        Assert.All(Enumerable.Range(0, 3), _ => Assert.True(state.End(TurnOutcome.Busy, wasGranted: false, default)));
+        Assert.True(state.HasSlot(default));
+    }
+
+    [Fact]
     public void Provider_that_keeps_a_claimed_grant_open_and_refuses_further_calls_gets_few_vouchers()
     {
         var queue = new CallQueueState("self");
