@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Sync;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -64,6 +65,24 @@ public sealed class ReviewTests : VirtualTimeTest
         await _member.StartAsync();
         await _admin.CallAsPersonAsync(new LessonsReview([id], "restore"));
         Assert.Single(await RecallAsync(_member));
+    }
+
+    [Fact]
+    public async Task Author_serves_a_restored_record_before_it_asks_members_to_fetch_it()
+    {
+        await WriteAsync("run");
+        var id = Assert.Single(await RecallAsync(_member)).ShortId;
+        await _admin.CallAsync(new LessonsReview([id], "takedown"));
+        Assert.Empty(await RecallAsync(_member));
+        var (circleId, records) = (_author.Get<IPeerDirectory>().DefaultAudience.CircleId!, _author.Get<CircleRecords>());
+        var before = records.GetItems(circleId).Count;
+        var served = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _author.Get<CirclePuller>().SyncNeeded += (_, _) => served.TrySetResult(records.GetItems(circleId).Count);
+
+        await _admin.CallAsPersonAsync(new LessonsReview([id], "restore"));
+
+        // The ruling and the run.
+        Assert.Equal(before + 2, await Network.RunAsync(served.Task));
     }
 
     [Fact]

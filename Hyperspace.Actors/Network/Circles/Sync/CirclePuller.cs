@@ -20,13 +20,13 @@ internal sealed class CirclePuller
     private readonly SyncTimes _syncs;
     private readonly TimeProvider _time;
 
-    public CirclePuller(RecordStore store, CircleRecords records, CircleRpc rpc, SyncTimes syncs, TimeProvider time)
+    public CirclePuller(CircleRecords records, CircleRpc rpc, SyncTimes syncs, TimeProvider time)
     {
         _records = records;
         _rpc = rpc;
         _syncs = syncs;
         _time = time;
-        store.Committed += OnCommitted;
+        records.Committed += OnCommitted;
     }
 
     /// <summary>Raised when a connected member may hold records that this peer needs now, with the circle's ID and the member.</summary>

@@ -15,32 +15,48 @@ namespace Hyperspace.Actors.Network.Circles.Sync;
 /// Stores the records that members send (<c>circle.put</c>), and serves this peer's records to their syncs (<c>circle.reconcile</c> and <c>circle.get</c>).
 /// This type is thread-safe.
 /// </summary>
-internal sealed partial class CircleRecords(RecordStore store, SyncTimes syncs, CircleRpc rpc, ILogger<CircleRecords> logger)
+internal sealed partial class CircleRecords
 {
     // These lists fit into one message, and name over 100,000 records.
     private const int MaxOwnLists = 240;
 
     private readonly ConcurrentDictionary<string, ServedSet> _sets = new();
+    private readonly RecordStore _store;
+    private readonly SyncTimes _syncs;
+    private readonly CircleRpc _rpc;
+    private readonly ILogger _logger;
+
+    public CircleRecords(RecordStore store, SyncTimes syncs, CircleRpc rpc, ILogger<CircleRecords> logger)
+    {
+        _store = store;
+        _syncs = syncs;
+        _rpc = rpc;
+        _logger = logger;
+        store.Committed += OnCommitted;
+    }
+
+    /// <summary>Raised like <see cref="RecordStore.Committed"/>, but once the served sets have the changes, so a handler can ask members to sync.</summary>
+    public event Action<RecordCommit>? Committed;
 
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
     {
-        rpc.Handle(RpcMethods.CirclePut, RecordBatch.Parser, Put);
-        rpc.Handle(RpcMethods.CircleReconcile, SetRanges.Parser, (circleId, _, request) => Reconcile(circleId, request));
-        rpc.Handle(RpcMethods.CircleGet, RecordIds.Parser, Get);
+        _rpc.Handle(RpcMethods.CirclePut, RecordBatch.Parser, Put);
+        _rpc.Handle(RpcMethods.CircleReconcile, SetRanges.Parser, (circleId, _, request) => Reconcile(circleId, request));
+        _rpc.Handle(RpcMethods.CircleGet, RecordIds.Parser, Get);
     }
 
     /// <summary>Returns the records of a circle that its members may receive.</summary>
-    public ItemSet GetItems(string circleId) => _sets.GetOrAdd(circleId, CreateSet).Read();
+    public ItemSet GetItems(string circleId) => _sets.GetOrAdd(circleId, id => new ServedSet(_store, id)).Read();
 
     /// <summary>Returns this peer's latest record lists for a circle that it has left, newest first.</summary>
     public IEnumerable<SignedEnvelope> GetOwnLists(string circleId) =>
-        store
+        _store
             .List([EnvelopeTypes.RecordList])
             .Where(row => row.CircleId == circleId)
             .OrderByDescending(row => row.Time)
             .Take(MaxOwnLists)
-            .Select(row => store.Find(row.Id))
+            .Select(row => _store.Find(row.Id))
             .OfType<SignedEnvelope>();
 
     /// <summary>Verifies records, and stores them in one commit, whatever their timestamps.</summary>
@@ -52,21 +68,24 @@ internal sealed partial class CircleRecords(RecordStore store, SyncTimes syncs, 
         var valid = records.OfType<SignedEnvelope>().Where(record => record.Audience.CircleId == circleId).ToList();
         try
         {
-            var accepted = valid.Select(record => record.Id).Except(store.Import(valid).Rejected.Select(row => row.Id)).ToHashSet();
+            var accepted = valid.Select(record => record.Id).Except(_store.Import(valid).Rejected.Select(row => row.Id)).ToHashSet();
             return [.. records.Index().Where(one => one.Item is null || !accepted.Contains(one.Item.Id)).Select(one => (uint)one.Index)];
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
-            LogStoreFailed(logger, valid.Count, e.Message);
+            LogStoreFailed(_logger, valid.Count, e.Message);
             throw new RpcException(RpcStatus.Unavailable, "The records could not be stored. Check the disk or the database of the receiving peer.", e);
         }
     }
 
-    private ServedSet CreateSet(string circleId)
+    private void OnCommitted(RecordCommit commit)
     {
-        var set = new ServedSet(store, circleId);
-        store.Committed += set.Apply;
-        return set;
+        foreach (var (_, set) in _sets)
+        {
+            set.Apply(commit);
+        }
+
+        Committed?.Invoke(commit);
     }
 
     private RecordBatchResult Put(string circleId, PeerId member, RecordBatch batch)
@@ -74,7 +93,7 @@ internal sealed partial class CircleRecords(RecordStore store, SyncTimes syncs, 
         var rejected = Ingest(circleId, batch.Envelopes);
         if (rejected.Count == 0)
         {
-            syncs.Mark(circleId, member.ToString());
+            _syncs.Mark(circleId, member.ToString());
         }
 
         return new RecordBatchResult { Rejected = { rejected } };
@@ -93,11 +112,11 @@ internal sealed partial class CircleRecords(RecordStore store, SyncTimes syncs, 
         }
 
         var batch = new RecordBatch();
-        var room = rpc.GetMaxBytes(member);
+        var room = _rpc.GetMaxBytes(member);
         foreach (var id in request.Ids.TakeWhile(_ => room > 0))
         {
             batch.Processed++;
-            if (store.FindServed(circleId, id.ToByteArray()) is { } record)
+            if (_store.FindServed(circleId, id.ToByteArray()) is { } record)
             {
                 batch.Envelopes.Add(UnsafeByteOperations.UnsafeWrap(record.Bytes));
                 room -= record.Bytes.Length;
