@@ -21,7 +21,7 @@ internal static class ChainLimits
     /// <summary>The maximum age of a node's latest block. A node that is out of sync would not show a payer's withdrawal.</summary>
     public static readonly TimeSpan MaxHeadAge = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time for which one request waits out a node's rate limit. Payments that are under way try again later.</summary>
+    /// <summary>The time for which one request waits out a node's rate limit. Pending payments are retried later.</summary>
     public static readonly TimeSpan MaxBusyWait = TimeSpan.FromSeconds(20);
 
     /// <summary>The time for which a read waits for a server that lags behind the others at the node's URL.</summary>

@@ -94,7 +94,8 @@ internal sealed partial class BatchEscrow
     private async Task<string?> FindTransactionAsync(BatchOperation operation, Submission submission, BatchState state, EvmBlock block)
     {
         var (calls, first, hashes) = submission;
-        var (terms, last) = (operation.Terms, block.Number);
+        var terms = operation.Terms;
+        var last = block.Number;
         var ids = operation.Channels.Select(channel => Hex.Encode(ChannelIds.Compute(channel.Terms))).ToArray();
         var payout = new LogFilter(Address, EscrowEvents.Settled, LogFilter.Address(terms.Receiver.Memory), LogFilter.Address(terms.Token.Memory));
         var filter = operation switch
@@ -132,7 +133,7 @@ internal sealed partial class BatchEscrow
         bool IsLatestClaim(EvmLog log) => state.Channels.Any(channel => log.Data.EndsWith($"{channel.Settled:x64}", StringComparison.Ordinal));
     }
 
-    /// <summary>What one run of an operation knows about its transactions.</summary>
+    /// <summary>The transactions that one run of an operation has submitted.</summary>
     /// <param name="Calls">The calls that were needed at first, or null if there were none.</param>
     /// <param name="FirstBlock">The first block that can hold the transactions.</param>
     /// <param name="Hashes">The hashes that the routes reported.</param>

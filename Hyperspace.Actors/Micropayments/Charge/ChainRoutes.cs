@@ -53,7 +53,8 @@ internal sealed class ChainRoutes(RouteState initial, IChainProbe probe, ILoggin
             await Volatile.Read(ref _verifying).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var (history, now) = (_state.History, time.GetUtcNow());
+        var history = _state.History;
+        var now = time.GetUtcNow();
         if (history.HasAccepted(query, now))
         {
             return true;

@@ -181,7 +181,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         switch (decision.Reply)
         {
             case Refusal { Code: ErrorCodes.PayerOwes } when now - _retriedAt >= RetryInterval || accept.Funds.MicroUnits > _fundsAtRetry:
-                (_retriedAt, _fundsAtRetry) = (now, accept.Funds.MicroUnits);
+                _retriedAt = now;
+                _fundsAtRetry = accept.Funds.MicroUnits;
                 foreach (var retried in _state.GetRetries(now))
                 {
                     ApplyAndPersist(retried);

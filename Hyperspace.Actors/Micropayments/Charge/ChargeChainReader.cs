@@ -98,7 +98,8 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
     /// <summary>Returns the hash of the transaction that used the nonce, or null if the logs of a range of blocks do not show one.</summary>
     private async Task<string?> FindUseAsync(ulong first, ulong last)
     {
-        var (token, from) = (Hex.Parse(authorization.Token), Hex.Parse(authorization.From));
+        var token = Hex.Parse(authorization.Token);
+        var from = Hex.Parse(authorization.From);
         if (IsEip3009)
         {
             var used = AuthorizationLogs.Used(token, from, Hex.Parse(authorization.Nonce));

@@ -107,7 +107,8 @@ internal sealed class ChargeSettler(
     /// <summary>Submits a payment through the facilitator. Returns null if that failed and the wallet can submit the payment instead.</summary>
     private async Task<SettlementStep?> SendToFacilitatorAsync(Attempt attempt)
     {
-        var (payment, chain) = (attempt.Payment, attempt.Chain.Options);
+        var payment = attempt.Payment;
+        var chain = attempt.Chain.Options;
         var (gas, revert) = await attempt.Reader.SimulateAsync();
         if (revert is not null)
         {
@@ -151,7 +152,8 @@ internal sealed class ChargeSettler(
     /// <summary>Returns the reason that the wallet cannot submit a payment, or null if it can.</summary>
     private async Task<string?> CheckWalletAsync(Attempt attempt, ulong gas)
     {
-        var (authorization, node) = (attempt.Payment.Authorization, attempt.Node);
+        var authorization = attempt.Payment.Authorization;
+        var node = attempt.Node;
         return authorization.Settler is null
             ? await GasFunds.CheckAsync(node, wallet, authorization.ChainId, gas, await node.GetGasPriceAsync(default), default)
             : "No other account can settle an upto payment.";
@@ -167,7 +169,8 @@ internal sealed class ChargeSettler(
         }
 
         // A chain without confirmations is a development chain, whose latest block can be old.
-        var (payment, authorization) = (attempt.Payment, attempt.Payment.Authorization);
+        var payment = attempt.Payment;
+        var authorization = payment.Authorization;
         var block = await attempt.Node.Confirmed.GetAsync(default);
         var now = time.GetUtcNow();
         var chainTime = attempt.Chain.Options.Confirmations == 0 ? Math.Max(block.Time, (ulong)now.ToUnixTimeSeconds()) : block.Time;
@@ -201,7 +204,8 @@ internal sealed class ChargeSettler(
     /// <summary>Returns the status of a payment whose nonce is used, or null if the nonce is unused.</summary>
     private async Task<SettlementStep?> ConfirmAsync(Attempt attempt)
     {
-        var (payment, reader) = (attempt.Payment, attempt.Reader);
+        var payment = attempt.Payment;
+        var reader = attempt.Reader;
         if (!await reader.IsNonceUsedAsync())
         {
             return null;

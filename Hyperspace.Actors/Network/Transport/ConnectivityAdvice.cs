@@ -22,7 +22,8 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
             if (!HasSucceeded(ConnectivityStep.Bootstrap))
             {
                 // The bootstrap step also names the other sources that were tried.
-                var (dns, bootstrap) = (FindFailure(ConnectivityStep.Dns), FindFailure(ConnectivityStep.Bootstrap));
+                var dns = FindFailure(ConnectivityStep.Dns);
+                var bootstrap = FindFailure(ConnectivityStep.Bootstrap);
                 return dns is null || bootstrap is null ? dns ?? bootstrap : dns with { Detail = $"{dns.Detail}; {bootstrap.Detail}" };
             }
 

@@ -22,7 +22,8 @@ internal sealed class DatabaseSecurity(Dictionary<string, string> parameters, Fu
     {
         if (usesOnlySockets)
         {
-            (parameters[Mode], parameters["sslnegotiation"]) = ("disable", "postgres");
+            parameters[Mode] = "disable";
+            parameters["sslnegotiation"] = "postgres";
             return ResolveMethods();
         }
 
