@@ -72,6 +72,8 @@ internal static class FrameTransport
               remote {
                 log-remote-lifecycle-events = off
                 retry-gate-closed-for = 500ms
+                # About one handshake in twenty completes only with the next heartbeat. The default of 4 s would outlast a served call's grace period.
+                transport-failure-detector.heartbeat-interval = 1s
                 untrusted-mode = on
                 trusted-selection-paths = ["/user/{{ActorName}}"]
                 dot-netty.tcp {
