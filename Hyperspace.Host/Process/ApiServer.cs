@@ -48,27 +48,21 @@ internal static class ApiServer
         app.Use((context, next) => ApiAuthentication.AuthorizeAsync(context, next, token, peer.Value, startupTimeout));
         var exposures = ResolveLazily<ExposureLog>(app);
         app.Use((context, next) => ServeInScopeAsync(context, next, exposures));
-        app.MapMethods("/healthz", ReadMethods, async (PeerHealth health) =>
-        {
-            var report = await health.CheckAsync();
-            return CreateStatusResult(report, PeerHealth.IsUp(report));
-        });
-        app.MapMethods("/readyz", ReadMethods, async (PeerHealth health, HttpRequest request) =>
-        {
-            if (health.HasStarted && !request.Query.ContainsKey("started") && await health.FindUnreadinessAsync() is { } reason)
-            {
-                return CreateStatusResult(new { Status = "down", Reason = reason }, false);
-            }
 
-            return CreateStatusResult(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted);
+        // Handlers take only the context, because routing would compile a binder for other parameters during the first request.
+        app.MapMethods("/healthz", ReadMethods, async context =>
+        {
+            var report = await peer.Value.CheckAsync();
+            await WriteStatusAsync(context, report, PeerHealth.IsUp(report));
         });
+        app.MapMethods("/readyz", ReadMethods, context => ServeReadinessAsync(context, peer.Value));
 
         // Resolve on demand, so that the metrics code is not loaded before the first request.
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
         var tokens = ResolveLazily<ScopedTokens>(app);
         app.MapGet(ListenerProof.Path, context => ApiAuthentication.ProveAsync(context, token, tokens.Value));
         app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
-        app.Map("/ws", ServeSocketAsync);
+        app.Map("/ws", context => ServeSocketAsync(context, dispatcher.Value, app.Lifetime));
         var files = ResolveLazily<FileEndpoint>(app);
         app.Map($"{FileEndpoint.BasePath}/{{**path}}", context => files.Value.ServeAsync(context));
         var models = ResolveLazily<ModelApiEndpoint>(app);
@@ -98,8 +92,23 @@ internal static class ApiServer
     private static Lazy<T> ResolveLazily<T>(WebApplication app)
         where T : notnull => new(app.Services.GetRequiredService<T>, LazyThreadSafetyMode.PublicationOnly);
 
-    private static IResult CreateStatusResult(object status, bool isHealthy) =>
-        Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
+    private static async Task ServeReadinessAsync(HttpContext context, PeerHealth health)
+    {
+        if (health.HasStarted && !context.Request.Query.ContainsKey("started") && await health.FindUnreadinessAsync() is { } reason)
+        {
+            await WriteStatusAsync(context, new { Status = "down", Reason = reason }, false);
+            return;
+        }
+
+        var hasStarted = health.HasStarted;
+        await WriteStatusAsync(context, new { Status = hasStarted ? "ready" : "starting" }, hasStarted);
+    }
+
+    private static Task WriteStatusAsync(HttpContext context, object status, bool isHealthy)
+    {
+        context.Response.StatusCode = (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable);
+        return context.Response.WriteAsJsonAsync(status, ApiJson.Options, "application/json");
+    }
 
     /// <summary>Serves a JSON-RPC request of the current caller.</summary>
     private static Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping) =>

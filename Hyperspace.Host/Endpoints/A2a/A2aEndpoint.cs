@@ -47,10 +47,12 @@ internal static class A2aEndpoint
     {
         // Resume the webhooks that a restart interrupted.
         app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<WebhookNotifier>());
-        app.MapGet(CardPath, (HttpContext context, PeerOptions options) =>
-            WriteCardAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
-        );
-        app.Map(BasePath + "/{**path}", ServeAsync);
+        var options = app.Services.GetRequiredService<PeerOptions>();
+        app.MapGet(CardPath, context => WriteCardAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion)));
+        app.Map(BasePath + "/{**path}", context => ServeAsync(context, Get<A2aMethodHandler>(), Get<PeerActors>(), options, Get<ILogger<A2aMethodHandler>>()));
+
+        T Get<T>()
+            where T : notnull => app.Services.GetRequiredService<T>();
     }
 
     /// <summary>Returns whether a request is a GET for an agent card.</summary>

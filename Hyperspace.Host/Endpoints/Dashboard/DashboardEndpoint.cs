@@ -5,6 +5,7 @@ using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
@@ -26,7 +27,7 @@ internal static class DashboardEndpoint
         string[] readMethods = [HttpMethods.Get, HttpMethods.Head];
         app.MapMethods("/", readMethods, SendPageAsync);
         app.MapMethods("/assets/{name}", readMethods, SendAssetAsync);
-        app.MapPost(LoginPath, LoginAsync);
+        app.MapPost(LoginPath, context => LoginAsync(context, app.Services.GetRequiredService<ScopedTokens>()));
     }
 
     /// <summary>
