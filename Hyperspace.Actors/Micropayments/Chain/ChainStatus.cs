@@ -23,23 +23,40 @@ public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = tr
     /// <summary>Queries a chain's node for its status. A running peer is not required.</summary>
     /// <param name="chain">The chain to check.</param>
     /// <param name="wallet">The wallet's 20-byte address.</param>
-    /// <param name="timeout">The timeout for each of the three RPC requests.</param>
+    /// <param name="timeout">The timeout for each RPC request.</param>
     /// <param name="cancellationToken">A token that cancels the operation.</param>
-    public static async Task<ChainStatus> ReadAsync(ChainOptions chain, ReadOnlyMemory<byte> wallet, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <param name="minBlock">The number of the oldest block whose balances are acceptable, or 0 for any.</param>
+    public static async Task<ChainStatus> ReadAsync(
+        ChainOptions chain,
+        ReadOnlyMemory<byte> wallet,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        ulong minBlock = 0
+    )
     {
         ArgumentNullException.ThrowIfNull(chain);
         using var node = new EvmRpc(chain, timeout);
         try
         {
-            var gas = RpcValue.ReadQuantity(
-                await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), "latest").ConfigureAwait(false)
-            );
-            var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, cancellationToken).ConfigureAwait(false);
-            return new ChainStatus(chain.Name, null, !gas.IsZero, tokens >= MinDepositMicro) { GasWei = gas, TokenMicro = tokens };
+            return minBlock == 0 ? await ReadAtAsync("latest") : await NodeRetries.WhileBehindAsync(ReadAtHeadAsync, cancellationToken);
         }
         catch (IOException e)
         {
             return new ChainStatus(chain.Name, e.Message);
+        }
+
+        // A lagging server fails to read a block that it lacks, whereas its "latest" state would look valid.
+        async Task<ChainStatus> ReadAtHeadAsync()
+        {
+            var head = RpcValue.ReadUInt64(await node.InvokeAsync("eth_blockNumber", cancellationToken));
+            return await ReadAtAsync(RpcValue.Format(Math.Max(head, minBlock)));
+        }
+
+        async Task<ChainStatus> ReadAtAsync(string block)
+        {
+            var gas = RpcValue.ReadQuantity(await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), block));
+            var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, block, cancellationToken);
+            return new ChainStatus(chain.Name, null, !gas.IsZero, tokens >= MinDepositMicro) { GasWei = gas, TokenMicro = tokens };
         }
     }
 }

@@ -27,6 +27,9 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     private Task _reading = Task.CompletedTask;
     private Task<EvmBlock>? _nextRead;
 
+    /// <summary>The number of the newest block that was recently returned as confirmed, or 0.</summary>
+    public ulong KnownNumber => GetKnown()?.Number ?? 0;
+
     /// <summary>Returns the newest confirmed block. Its number is never lower than that of a recent result.</summary>
     public Task<EvmBlock> GetAsync(CancellationToken cancellationToken)
     {

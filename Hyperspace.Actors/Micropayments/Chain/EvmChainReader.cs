@@ -15,6 +15,13 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
     public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
         CallAsync(options.Token.Address, TokenCalls.BalanceOf(owner.Span), ReadBalance, cancellationToken);
 
+    /// <summary>Returns an address's token balance at a block, which is a number or a tag as JSON-RPC writes it.</summary>
+    public async Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, string block, CancellationToken cancellationToken)
+    {
+        var call = new { to = Hex.Encode(options.Token.Address.Span), data = Hex.Encode(TokenCalls.BalanceOf(owner.Span)) };
+        return Decode(RpcValue.ReadData(await node.InvokeAsync("eth_call", cancellationToken, call, block)), ReadBalance);
+    }
+
     /// <inheritdoc/>
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
         CallAsync(

@@ -35,6 +35,9 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
     public IEvmNode? FindNode(ulong chainId) => _current.Nodes.GetValueOrDefault(chainId);
 
     /// <inheritdoc/>
+    public ulong GetConfirmedBlock(ulong chainId) => FindNode(chainId)?.Confirmed.KnownNumber ?? 0;
+
+    /// <inheritdoc/>
     public Refusal? Update(IReadOnlyList<ChainOptions> chains)
     {
         lock (_updating)

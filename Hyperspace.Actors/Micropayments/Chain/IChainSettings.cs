@@ -9,6 +9,9 @@ public interface IChainSettings
     /// <summary>The current chains, with the preferred chain first.</summary>
     IReadOnlyList<ChainOptions> All { get; }
 
+    /// <summary>Returns the number of the newest block whose events the peer may have recorded recently, or 0.</summary>
+    ulong GetConfirmedBlock(ulong chainId);
+
     /// <summary>
     /// Replaces the settings. Returns CONFLICT and changes nothing if the update would remove a chain, token or escrow, because funds and pending
     /// transactions may depend on it. After an update, publish <see cref="ChainsChanged"/>.

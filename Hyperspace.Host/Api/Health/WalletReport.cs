@@ -16,15 +16,19 @@ internal static class WalletReport
     private const decimal WeiPerCoin = 1e18m;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Queries the chains and returns the summary. <paramref name="channels"/> is null if the peer is stopped.</summary>
+    /// <summary>Queries the chains and returns the summary. A stopped peer has no <paramref name="channels"/> or <paramref name="running"/>.</summary>
     public static async Task<Dto.WalletSummary> CreateAsync(
         PeerOptions options,
         ReadOnlyMemory<byte> wallet,
         ChannelTotals? channels,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        IChainSettings? running = null
     )
     {
-        var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
+        // A balance from before a recorded deposit would count its tokens twice.
+        var statuses = await Task.WhenAll(
+            options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken, running?.GetConfirmedBlock(chain.ChainId) ?? 0))
+        );
         return new Dto.WalletSummary(
             EvmAddress.Checksummed(wallet.Span),
             [.. options.Chains.Zip(statuses, (chain, status) => ToApi(chain, status, channels))],

@@ -30,7 +30,7 @@ internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, Pe
     private async Task<Dto.WalletSummary> GetAsync(CancellationToken cancellationToken)
     {
         var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
-        return await WalletReport.CreateAsync(options with { Chains = chains.All }, identity.Wallet.Address, totals, cancellationToken);
+        return await WalletReport.CreateAsync(options with { Chains = chains.All }, identity.Wallet.Address, totals, cancellationToken, chains);
     }
 
     private async Task<Dto.DeployedEscrow> DeployEscrowAsync(Dto.WalletDeployEscrow request, CancellationToken cancellationToken)

@@ -147,6 +147,20 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
         await closing;
     }
 
+    [SkippableFact]
+    public async Task Wallet_counts_a_deposit_once_although_a_server_lags()
+    {
+        await StartAsync(hasGas: true, areStrangers: true);
+        await using var paused = await _chain.Proxy.PauseBlocksAsync();
+        await _payer.OpenChannelAsync(_payee, 0.5m, chain: 8453);
+
+        for (var read = 0; read < 8; read++)
+        {
+            var funds = (await _payer.CallAsync(new Client.Api.WalletGet())).Chains[0];
+            Assert.Equal((4.5m, 0.5m), (funds.Balance, funds.Channels!.Deposits));
+        }
+    }
+
     private static TransferOrder NewOrder() => new(TransferClient.CreateId(), 8453, Hex.Checksummed(RandomNumberGenerator.GetBytes(20)), 1_250_000);
 
     /// <summary>Waits until a transfer is mined, and the payer has gone on to poll for its confirmations.</summary>
