@@ -96,6 +96,7 @@ public partial class ArchitectureTests
         "Actors/Tools/A2a/",
         "Actors/Tools/Builtin/",
         "Actors/Tools/Mcp/",
+        "Actors/Tools/Schemas/SchemaEvaluation.cs",
         "Host/Api/Health/",
         "Host/Api/JsonRpc/Heartbeats.cs",
         "Host/Cli/",

@@ -179,6 +179,13 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return this;
         }
 
+        // Another attempt would return an equally large output.
+        if (errors is [{ IsLimit: true } limit])
+        {
+            var exceeded = new Refusal(ErrorCodes.TooLarge, $"The worker's output {limit.Reason}.");
+            return new StepResult(StepOutcome.Fatal, Output: null, exceeded, Cost) { IsExcused = true };
+        }
+
         var details = string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal);
         var refusal = new Refusal(ErrorCodes.ToolFailed, $"The worker's output does not match the step's output schema: {details}.");
         return new StepResult(StepOutcome.Failed, Output: null, refusal, Cost);

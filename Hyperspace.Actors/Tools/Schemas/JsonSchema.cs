@@ -11,6 +11,9 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// <param name="Reason">The description of the violation.</param>
 public sealed record SchemaError(string Path, string Reason)
 {
+    /// <summary>Whether the validation reached one of its limits. This is then the only error, and the value may well be valid.</summary>
+    public bool IsLimit { get; init; }
+
     /// <summary>The violated keyword if it is <c>type</c>, <c>const</c> or <c>enum</c>, which tell the alternatives of a union apart. Otherwise null.</summary>
     internal string? Keyword { get; init; }
 
@@ -80,10 +83,10 @@ public sealed class JsonSchema
     }
 
     /// <summary>Validates <paramref name="value"/> against the schema. Returns the errors, or an empty list if the value is valid.</summary>
-    public IReadOnlyList<SchemaError> Validate(JsonElement value) => new SchemaEvaluation(this).Run(_root, value);
+    public IReadOnlyList<SchemaError> Validate(JsonElement value) => new SchemaEvaluation(this, value).Run();
 
     /// <summary>Validates a value in which a file can take the place of a string, and collects those files.</summary>
-    internal IReadOnlyList<SchemaError> Validate(JsonElement value, StringFiles files) => new SchemaEvaluation(this, files).Run(_root, value);
+    internal IReadOnlyList<SchemaError> Validate(JsonElement value, StringFiles files) => new SchemaEvaluation(this, value, files).Run();
 
     private void CollectAnchors(JsonElement node, bool isRoot = false)
     {

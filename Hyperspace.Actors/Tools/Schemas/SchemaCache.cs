@@ -56,9 +56,12 @@ internal sealed class SchemaCache
             // A schema that accepts the references as they are receives them.
             var errors = compiled.Validate(document.RootElement);
             errors = errors.Count > 0 && FileRef.MayContain(json) ? compiled.Validate(document.RootElement, files ?? new()) : errors;
-            return errors.Count == 0
-                ? null
-                : new Refusal(ErrorCodes.InvalidParams, "The parameters do not match the tool's schema: " + string.Join("; ", errors) + ".");
+            return errors switch
+            {
+                [] => null,
+                [{ IsLimit: true } limit] => new Refusal(ErrorCodes.TooLarge, $"The parameters {limit.Reason}."),
+                _ => new Refusal(ErrorCodes.InvalidParams, "The parameters do not match the tool's schema: " + string.Join("; ", errors) + "."),
+            };
         }
         catch (JsonException e)
         {

@@ -12,17 +12,10 @@ internal sealed partial class SchemaEvaluation
         switch (keyword.Name)
         {
             case "properties":
-                foreach (var property in rule.EnumerateObject())
-                {
-                    if (value.TryGetProperty(property.Name, out var member))
-                    {
-                        Check(property.Value, member, GetChildPath(path, property.Name), errors);
-                    }
-                }
-
+                CheckProperties(rule, value, path, errors);
                 break;
             case "required" when rule.ValueKind == JsonValueKind.Array:
-                foreach (var name in GetMissingNames(rule, value))
+                foreach (var name in GetMissingNames(rule, value).Take(_maxErrors))
                 {
                     errors.Add(new SchemaError(GetChildPath(path, name), "is missing"));
                 }
@@ -37,6 +30,7 @@ internal sealed partial class SchemaEvaluation
             case "propertyNames":
                 foreach (var member in value.EnumerateObject())
                 {
+                    _budget.Scan(member.Name.Length);
                     Check(rule, JsonSerializer.SerializeToElement(member.Name), GetChildPath(path, member.Name), errors);
                 }
 
@@ -48,7 +42,7 @@ internal sealed partial class SchemaEvaluation
                 errors.Add(new SchemaError(path, $"must have at most {rule} properties"));
                 break;
             case "dependentRequired" or "dependentSchemas" or "dependencies" when rule.ValueKind == JsonValueKind.Object:
-                foreach (var dependency in rule.EnumerateObject().Where(d => value.TryGetProperty(d.Name, out _)))
+                foreach (var dependency in rule.EnumerateObject().Where(d => TryGetMember(value, d.Name, out _)))
                 {
                     CheckDependency(dependency, value, path, errors);
                 }
@@ -57,6 +51,30 @@ internal sealed partial class SchemaEvaluation
             default:
                 break;
         }
+    }
+
+    private void CheckProperties(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        foreach (var property in rule.EnumerateObject())
+        {
+            if (errors.Count >= _maxErrors)
+            {
+                return;
+            }
+
+            var name = property.Name;
+            if (TryGetMember(value, name, out var member))
+            {
+                Check(property.Value, member, GetChildPath(path, name), errors);
+            }
+        }
+    }
+
+    // A lookup scans the members.
+    private bool TryGetMember(JsonElement owner, string name, out JsonElement member)
+    {
+        _budget.Scan(owner.GetPropertyCount() + name.Length);
+        return owner.TryGetProperty(name, out member);
     }
 
     private void CheckPatternProperties(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
@@ -72,7 +90,7 @@ internal sealed partial class SchemaEvaluation
 
     private void CheckAdditionalProperties(JsonElement node, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
     {
-        foreach (var member in value.EnumerateObject().Where(m => !IsDeclaredProperty(node, m.Name)))
+        foreach (var member in value.EnumerateObject().TakeWhile(_ => errors.Count < _maxErrors).Where(m => !IsDeclaredProperty(node, m.Name)))
         {
             if (rule.ValueKind == JsonValueKind.False)
             {
@@ -93,7 +111,7 @@ internal sealed partial class SchemaEvaluation
             return;
         }
 
-        foreach (var name in GetMissingNames(dependency.Value, value))
+        foreach (var name in GetMissingNames(dependency.Value, value).Take(_maxErrors))
         {
             errors.Add(new SchemaError(GetChildPath(path, name), $"is required when '{dependency.Name}' is present"));
         }
@@ -107,9 +125,9 @@ internal sealed partial class SchemaEvaluation
         {
             case "prefixItems":
             case "items" when rule.ValueKind == JsonValueKind.Array:
-                for (var i = 0; i < Math.Min(count, rule.GetArrayLength()); i++)
+                foreach (var (index, (part, item)) in rule.EnumerateArray().Zip(value.EnumerateArray()).Index())
                 {
-                    Check(rule[i], value[i], GetChildPath(path, i), errors);
+                    Check(part, item, GetChildPath(path, index), errors);
                 }
 
                 break;
@@ -125,7 +143,7 @@ internal sealed partial class SchemaEvaluation
             case "maxItems" when count > GetLimit(rule):
                 errors.Add(new SchemaError(path, $"must have at most {rule} items"));
                 break;
-            case "uniqueItems" when rule.ValueKind == JsonValueKind.True && HasDuplicates(value):
+            case "uniqueItems" when rule.ValueKind == JsonValueKind.True && value.EnumerateArray().Distinct(_budget).Count() < count:
                 errors.Add(new SchemaError(path, "must not contain duplicate items"));
                 break;
             case "contains":
@@ -150,9 +168,15 @@ internal sealed partial class SchemaEvaluation
 
     private void CheckItemsFrom(int start, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
     {
+        _budget.Scan(start);
         var index = 0;
         foreach (var item in value.EnumerateArray())
         {
+            if (errors.Count >= _maxErrors)
+            {
+                return;
+            }
+
             if (index >= start)
             {
                 Check(rule, item, GetChildPath(path, index), errors);
@@ -163,36 +187,15 @@ internal sealed partial class SchemaEvaluation
     }
 
     private bool IsDeclaredProperty(JsonElement node, string name) =>
-        (node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out _))
+        (node.TryGetProperty("properties", out var properties) && TryGetMember(properties, name, out _))
         || (node.TryGetProperty("patternProperties", out var patterns) && patterns.EnumerateObject().Any(p => IsMatch(p.Name, name) != false));
 
-    private static IEnumerable<string> GetMissingNames(JsonElement names, JsonElement value) =>
+    private IEnumerable<string> GetMissingNames(JsonElement names, JsonElement value) =>
         names
             .EnumerateArray()
             .Where(name => name.ValueKind == JsonValueKind.String)
             .Select(name => name.GetString()!)
-            .Where(name => !value.TryGetProperty(name, out _));
-
-    private static bool HasDuplicates(JsonElement array)
-    {
-        const int MaxPairwiseItems = 1024;
-        var items = array.EnumerateArray().ToArray();
-        if (items.Length <= MaxPairwiseItems)
-        {
-            return items.Where((item, i) => items.Skip(i + 1).Any(other => JsonElement.DeepEquals(item, other))).Any();
-        }
-
-        var seen = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var item in items)
-        {
-            if (!seen.Add(item.GetRawText()))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+            .Where(name => !TryGetMember(value, name, out _));
 
     /// <summary>Returns the path of a member, as errors and <see cref="StringFiles"/> state it.</summary>
     public static string GetChildPath(string path, string name) =>

@@ -1,19 +1,25 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// Validates one value against a schema. The number of evaluation steps is limited to protect against malicious schemas. A schema keyword that is not supported
+/// Validates one value against a schema, within a <see cref="SchemaBudget"/> that protects against malicious schemas. A schema keyword that is not supported
 /// gives an unknown result instead of a pass or a failure. Such a keyword therefore never causes a value to be rejected, even inside a <c>not</c> keyword.
 /// </summary>
-internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? files = null)
+internal sealed partial class SchemaEvaluation(JsonSchema schema, JsonElement input, StringFiles? files = null)
 {
-    private const int MaxSteps = 100_000;
     private const int MaxQuotedLength = 200;
+    private const int KeywordsPerStep = 4;
     private const double MultipleTolerance = 1e-9;
     private static readonly string[] StringKeywords = ["minLength", "maxLength", "pattern", "format"];
-    private int _steps;
+    private readonly SchemaBudget _budget = new(SchemaBudget.Measure(input));
+
+    // The values of each enum, by its position in the schema's text.
+    private readonly Dictionary<int, HashSet<JsonElement>> _enums = [];
+    private int _maxErrors = JsonSchema.MaxErrors;
     private int _depth;
     private int _indeterminateCount;
 
@@ -24,19 +30,28 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         Valid,
     }
 
-    public IReadOnlyList<SchemaError> Run(JsonElement root, JsonElement value)
+    public IReadOnlyList<SchemaError> Run()
     {
         var errors = new List<SchemaError>();
-        Check(root, value, "", errors);
-        return errors;
+        try
+        {
+            Check(schema.Root, input, "", errors);
+            return errors;
+        }
+        catch (SchemaLimitException e)
+        {
+            return errors.Count > 0 ? errors : [new SchemaError("", e.Message) { IsLimit = true }];
+        }
     }
 
-    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path) => Evaluate(node, value, path, errors: []);
-
-    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path, List<SchemaError> errors)
+    // The first error decides, so that a union costs little for each alternative that does not apply.
+    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
     {
-        var (indeterminateBefore, filesBefore) = (_indeterminateCount, files?.Count ?? 0);
+        var (indeterminateBefore, filesBefore, maxErrors) = (_indeterminateCount, files?.Count ?? 0, _maxErrors);
+        List<SchemaError> errors = [];
+        _maxErrors = 1;
         Check(node, value, path, errors);
+        _maxErrors = maxErrors;
         if (errors.Count > 0)
         {
             files?.Truncate(filesBefore);
@@ -53,7 +68,8 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
 
     private void Check(JsonElement node, JsonElement value, string path, List<SchemaError> errors)
     {
-        if (errors.Count >= JsonSchema.MaxErrors || node.ValueKind == JsonValueKind.True)
+        _budget.Spend();
+        if (errors.Count >= _maxErrors || node.ValueKind == JsonValueKind.True)
         {
             return;
         }
@@ -64,12 +80,9 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
             return;
         }
 
-        _steps++;
-        if (_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
-        {
-            errors.Add(new SchemaError(path, "is too deeply nested or too large to validate"));
-            return;
-        }
+        SchemaBudget.RequireDepth(_depth);
+        _budget.Spend(node.GetPropertyCount() / KeywordsPerStep);
+        _budget.Scan(value.ValueKind == JsonValueKind.Number ? SchemaBudget.Measure(value) : 0);
 
         // Only servers that follow OpenAPI 3.0 read this keyword, so it must not make a second alternative match.
         if (value.ValueKind == JsonValueKind.Null && HasFlag(node, "nullable"))
@@ -86,7 +99,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         _depth++;
         foreach (var keyword in node.EnumerateObject())
         {
-            if (errors.Count >= JsonSchema.MaxErrors)
+            if (errors.Count >= _maxErrors)
             {
                 break;
             }
@@ -101,6 +114,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
                     CheckArray(node, keyword, value, path, errors);
                     break;
                 case JsonValueKind.String when StringKeywords.Contains(keyword.Name):
+                    _budget.Scan(SchemaBudget.Measure(value));
                     CheckString(keyword, value.GetString()!, path, errors);
                     break;
                 case JsonValueKind.Number:
@@ -127,17 +141,18 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
                 break;
             case "type":
                 var allowed = rule.ValueKind == JsonValueKind.String ? [rule.GetString()] : rule.EnumerateArray().Select(t => t.GetString()).ToArray();
+                _budget.Scan(SchemaBudget.Measure(rule));
                 if (!allowed.Any(t => IsOfType(value, t)))
                 {
                     errors.Add(new SchemaError(path, $"must be {string.Join(" or ", allowed)}, not {GetTypeName(value)}") { Keyword = "type" });
                 }
 
                 break;
-            case "const" when !JsonElement.DeepEquals(rule, value):
-                errors.Add(new SchemaError(path, $"must be {Truncate(rule.GetRawText())}") { Keyword = "const" });
+            case "const" when !_budget.Equals(rule, value):
+                errors.Add(new SchemaError(path, $"must be {Quote(rule)}") { Keyword = "const" });
                 break;
-            case "enum" when !rule.EnumerateArray().Any(e => JsonElement.DeepEquals(e, value)):
-                errors.Add(new SchemaError(path, $"must be one of {Truncate(rule.GetRawText())}") { Keyword = "enum" });
+            case "enum" when !GetEnumValues(rule).Contains(value):
+                errors.Add(new SchemaError(path, $"must be one of {Quote(rule)}") { Keyword = "enum" });
                 break;
             case "allOf":
                 foreach (var part in rule.EnumerateArray())
@@ -160,6 +175,12 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         }
     }
 
+    private HashSet<JsonElement> GetEnumValues(JsonElement rule)
+    {
+        JsonMarshal.GetRawUtf8Value(schema.Root).Overlaps(JsonMarshal.GetRawUtf8Value(rule), out var position);
+        return CollectionsMarshal.GetValueRefOrAddDefault(_enums, position, out _) ??= rule.EnumerateArray().ToHashSet(_budget);
+    }
+
     private void CheckConditional(JsonElement node, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
     {
         var condition = Evaluate(rule, value, path);
@@ -177,15 +198,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
 
     private void CheckAlternatives(JsonElement rule, bool isExclusive, JsonElement value, string path, List<SchemaError> errors)
     {
-        var failures = new List<List<SchemaError>>();
-        var matches = 0;
+        var (matches, failures) = (0, 0);
         foreach (var part in rule.EnumerateArray())
         {
-            var branchErrors = new List<SchemaError>();
-            var result = Evaluate(part, value, path, branchErrors);
+            var result = Evaluate(part, value, path);
             if (result == SubschemaResult.Invalid)
             {
-                failures.Add(branchErrors);
+                failures++;
             }
             else if (!isExclusive)
             {
@@ -201,11 +220,30 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         {
             errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
         }
-        else if (failures.Count == rule.GetArrayLength())
+        else if (failures == rule.GetArrayLength())
         {
-            var closest = failures.MinBy(failure => (failure.Max(error => GetDistance(error, path)), failure.Count));
-            var hint = closest is null ? "" : $" (closest: {closest[0]})";
-            errors.Add(new SchemaError(path, $"matches none of {failures.Count} alternatives{hint}"));
+            // The error stands even if the search for a hint reaches a limit.
+            errors.Add(new SchemaError(path, $"matches none of {failures} alternatives"));
+            if (_maxErrors > 1)
+            {
+                errors[^1] = errors[^1] with { Reason = errors[^1].Reason + DescribeClosest(rule, value, path) };
+            }
+        }
+    }
+
+    private string DescribeClosest(JsonElement alternatives, JsonElement value, string path)
+    {
+        var filesBefore = files?.Count ?? 0;
+        var failures = alternatives.EnumerateArray().Select(ListErrors).Where(errors => errors.Count > 0);
+        var closest = failures.MinBy(failure => (failure.Max(error => GetDistance(error, path)), failure.Count));
+        files?.Truncate(filesBefore);
+        return closest is null ? "" : $" (closest: {closest[0]})";
+
+        List<SchemaError> ListErrors(JsonElement part)
+        {
+            List<SchemaError> errors = [];
+            Check(part, value, path, errors);
+            return errors;
         }
     }
 
@@ -298,9 +336,14 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
     // Returns null if the result is indeterminate.
     private bool? IsMatch(string pattern, string value)
     {
+        _budget.Spend();
+        _budget.Scan(pattern.Length + value.Length);
+        var regex = schema.Patterns[pattern];
+        var started = RealTime.Clock.GetTimestamp();
+        var isSlow = regex?.Options.HasFlag(RegexOptions.NonBacktracking) == false;
         try
         {
-            if (schema.Patterns[pattern] is { } regex)
+            if (regex is not null)
             {
                 return regex.IsMatch(value) || (SupplementaryCharacters.Substitute(value) is { } substituted && regex.IsMatch(substituted));
             }
@@ -308,6 +351,11 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         catch (RegexMatchTimeoutException)
         {
             // Treat a timeout as indeterminate, like an unsupported pattern.
+            isSlow = true;
+        }
+        finally
+        {
+            _budget.Backtrack(isSlow ? RealTime.Clock.GetElapsedTime(started) : TimeSpan.Zero);
         }
 
         _indeterminateCount++;
@@ -341,6 +389,9 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
             : Math.Abs(Math.IEEERemainder(value.GetDouble(), rule.GetDouble())) < MultipleTolerance;
 
     private static long GetLimit(JsonElement rule) => rule.ValueKind == JsonValueKind.Number && rule.TryGetDouble(out var limit) ? (long)limit : 0;
+
+    // Nobody reads the errors of a mere test.
+    private string Quote(JsonElement rule) => _maxErrors > 1 ? Truncate(rule.GetRawText()) : "";
 
     private static string Truncate(string text) => text.Length <= MaxQuotedLength ? text : text[..MaxQuotedLength] + "…";
 }

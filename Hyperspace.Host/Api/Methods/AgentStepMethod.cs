@@ -78,7 +78,8 @@ internal sealed class AgentStepMethod(AgentBackend backend)
     {
         try
         {
-            return JsonSchema.TryCompile(answer.Schema.GetRawText(), out var schema, out _) && schema.Validate(JsonElement.Parse(answer.Json)).Count > 0;
+            return JsonSchema.TryCompile(answer.Schema.GetRawText(), out var schema, out _)
+                && schema.Validate(JsonElement.Parse(answer.Json)) is [{ IsLimit: false }, ..];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
