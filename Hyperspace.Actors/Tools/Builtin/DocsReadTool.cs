@@ -40,7 +40,8 @@ internal sealed class DocsReadTool(DocumentIndexCache folders) : IBuiltinTool
             if (parameters.GetStringOrNull("file") is not { } file)
             {
                 var files = await index.GetFilesAsync(cancellationToken).ConfigureAwait(false);
-                return ToolRunResult.Success(string.Join('\n', files), JsonSerializer.Serialize(new { files }));
+                var (skipped, _) = await index.DescribeOmissionsAsync(int.MaxValue, cancellationToken).ConfigureAwait(false);
+                return ToolRunResult.Success(string.Join('\n', files.Concat(skipped)), JsonSerializer.Serialize(new { files, skipped }));
             }
 
             if (await index.ReadAsync(file, cancellationToken).ConfigureAwait(false) is not { } text)

@@ -10,8 +10,6 @@ namespace Hyperspace.Actors.Tools.Builtin;
 /// <summary>The built-in <c>docs-search</c> tool. Runs a full-text search over a folder of documents and ranks the results by bm25.</summary>
 internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
 {
-    private const int MaxListedFaults = 3;
-
     public string Name => "docs-search";
 
     public string InputSchema { get; } =
@@ -44,24 +42,24 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
     public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
         var query = parameters.GetStringOrNull("query") ?? "";
-        var words = DocumentText.Tokenize(query, splitsAtMarks: true);
+        var words = DocumentText.Tokenize(query, query.Length, splitsAtMarks: true);
         if (words.Count == 0)
         {
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");
         }
 
         IReadOnlyList<FoundPassage> found;
-        IReadOnlyList<string> faults;
+        IReadOnlyList<string> skipped;
         try
         {
             var index = folders.GetIndex(configuration);
             found = await index
                 .SearchAsync(words, parameters.GetStringOrNull("mode") != "any", parameters.GetClampedInt32("limit", 5, 50), cancellationToken)
                 .ConfigureAwait(false);
-            (faults, var hasText) = await index.GetFaultsAsync(cancellationToken).ConfigureAwait(false);
-            if (faults.Count > 0 && !hasText)
+            (skipped, var hasText) = await index.DescribeOmissionsAsync(DocumentLimits.MaxNamedOmissions, cancellationToken).ConfigureAwait(false);
+            if (skipped.Count > 0 && !hasText)
             {
-                return ToolRunResult.Failure(ErrorCodes.ToolFailed, DescribeFaults(faults));
+                return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The folder has no document to search.\n{string.Join('\n', skipped)}");
             }
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
@@ -80,14 +78,14 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
             );
         }
 
-        text.Append(faults.Count > 0 ? $"\n{DescribeFaults(faults)}\n" : "");
+        text.Append(skipped.Count > 0 ? $"\n{string.Join('\n', skipped)}\n" : "");
         var structured = JsonSerializer.Serialize(
             new
             {
                 query,
                 words,
                 score = found.Count > 0 ? 1 : 0,
-                skipped = faults.Take(MaxListedFaults),
+                skipped,
                 passages = found.Select(f => new
                 {
                     title = f.Passage.Title,
@@ -101,7 +99,4 @@ internal sealed class DocsSearchTool(DocumentIndexCache folders) : IBuiltinTool
         );
         return ToolRunResult.Success(text.ToString(), structured);
     }
-
-    private static string DescribeFaults(IReadOnlyList<string> faults) =>
-        $"Files that were not searched: {faults.Count}. {string.Join(' ', faults.Take(MaxListedFaults))}";
 }

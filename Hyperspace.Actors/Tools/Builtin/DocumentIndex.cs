@@ -12,29 +12,18 @@ internal sealed record FoundPassage(string File, Passage Passage, double Score);
 
 /// <summary>
 /// An in-memory SQLite FTS5 index of the text files in one folder. Before each use, any file whose modification time or size has changed is indexed again.
-/// Hidden files, symbolic links and files that exceed the index's limits are skipped.
+/// <see cref="DocumentFolder"/> selects the files.
 /// </summary>
 internal sealed class DocumentIndex : IDisposable
 {
-    private const int MaxFiles = 5000;
-    private const long MaxFileBytes = 2 * 1024 * 1024;
-    private const long MaxTotalBytes = 64 * 1024 * 1024;
-
-    private static readonly HashSet<string> Extensions = new(StringComparer.OrdinalIgnoreCase) { ".md", ".markdown", ".txt", ".text", ".rst", ".adoc", ".org" };
-    private static readonly EnumerationOptions WalkOptions = new()
-    {
-        RecurseSubdirectories = true,
-        MaxRecursionDepth = 16,
-        IgnoreInaccessible = true,
-        AttributesToSkip = FileAttributes.Hidden | FileAttributes.System | FileAttributes.ReparsePoint,
-    };
-
     private readonly string _folder;
+    private readonly DocumentFolder _documents;
     private readonly BeginWork? _beginWork;
     private readonly SemaphoreSlim _gate = new(1, 1);
     private readonly CancellationTokenSource _closing = new();
     private readonly SqliteStatements _database = new(SqliteFile.Open(SqliteFile.InMemory));
     private readonly Dictionary<string, Entry> _files = new(StringComparer.Ordinal);
+    private List<Omission> _omissions = [];
     private long _nextRow = 1;
 
     /// <summary>Creates an empty index, which is built on first use.</summary>
@@ -43,6 +32,7 @@ internal sealed class DocumentIndex : IDisposable
     public DocumentIndex(string folder, BeginWork? beginWork = null)
     {
         _folder = Path.GetFullPath(folder);
+        _documents = new DocumentFolder(_folder);
         _beginWork = beginWork;
         _database.Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
     }
@@ -107,14 +97,17 @@ internal sealed class DocumentIndex : IDisposable
         }
     }
 
-    /// <summary>Returns the reason for each file that the last query left out because of its encoding, and whether any other file is indexed.</summary>
-    public async Task<(IReadOnlyList<string> Faults, bool HasText)> GetFaultsAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the lines that name what the last query left out, and whether any file is indexed.</summary>
+    /// <param name="maxNames">The maximum number of names for each reason.</param>
+    /// <param name="cancellationToken">Cancels the wait for another query.</param>
+    public async Task<(IReadOnlyList<string> Lines, bool HasText)> DescribeOmissionsAsync(int maxNames, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             List<string> faults = [.. _files.Values.Select(entry => entry.Fault).OfType<string>().Order(StringComparer.Ordinal)];
-            return (faults, faults.Count < _files.Count);
+            string[] count = faults.Count > 0 ? [$"Files that were not searched because of their encoding: {faults.Count}."] : [];
+            return ([.. count, .. faults.Take(maxNames), .. Omission.Describe(_omissions, maxNames)], faults.Count < _files.Count);
         }
         finally
         {
@@ -133,21 +126,8 @@ internal sealed class DocumentIndex : IDisposable
 
     private void Refresh(CancellationToken cancellationToken)
     {
-        var seen = new Dictionary<string, FileInfo>(StringComparer.Ordinal);
-        long total = 0;
-        foreach (
-            var file in new DirectoryInfo(_folder).EnumerateFiles("*", WalkOptions).Where(f => Extensions.Contains(f.Extension) && f.Length <= MaxFileBytes)
-        )
-        {
-            total += file.Length;
-            if (seen.Count >= MaxFiles || total > MaxTotalBytes)
-            {
-                break;
-            }
-
-            seen[Path.GetRelativePath(_folder, file.FullName).Replace('\\', '/')] = file;
-        }
-
+        var (seen, omissions) = _documents.List();
+        _omissions = omissions;
         var changed = seen.Where(f =>
                 !_files.TryGetValue(f.Key, out var entry) || entry.LastWriteTime != f.Value.LastWriteTimeUtc || entry.Length != f.Value.Length
             )
@@ -183,7 +163,8 @@ internal sealed class DocumentIndex : IDisposable
                 }
                 catch (IOException)
                 {
-                    // Skip an unreadable file. The next refresh retries it.
+                    // The next refresh retries the file.
+                    omissions.Add(new(changed[i].Key, Omission.Unreadable));
                 }
             }
         }
@@ -220,7 +201,7 @@ internal sealed class DocumentIndex : IDisposable
     // Limit the read as well, because a file can grow after it was enumerated. A buyer can see the error, so it has only the relative name.
     private string ReadText(string name)
     {
-        var bytes = TextFile.ReadBytes(Path.Combine(_folder, name), MaxFileBytes);
+        var bytes = TextFile.ReadBytes(Path.Combine(_folder, name), DocumentLimits.MaxFileBytes);
         try
         {
             return TextFile.Decode(bytes, name);

@@ -12,13 +12,12 @@ namespace Hyperspace.Actors.Tools.Builtin;
 /// <param name="isOffered">Whether other peers can call the tool. Errors then omit the paths of the folders.</param>
 internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDirectory, bool isOffered = false)
 {
-    // Skipped because it holds large amounts of third-party code.
-    private const string PackagesFolder = "node_modules";
+    /// <summary>The name of the folders that tools skip, because they hold large amounts of third-party code.</summary>
+    public const string PackagesFolder = "node_modules";
 
     private static readonly EnumerationOptions WalkOptions = new()
     {
         RecurseSubdirectories = true,
-        MaxRecursionDepth = 16,
         IgnoreInaccessible = true,
         AttributesToSkip = FileAttributes.Hidden | FileAttributes.System | FileAttributes.ReparsePoint,
     };

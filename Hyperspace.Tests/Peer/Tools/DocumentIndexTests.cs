@@ -69,6 +69,7 @@ public sealed class DocumentIndexTests : IDisposable
         await using (new FileStream(file, FileMode.Open, FileAccess.ReadWrite, FileShare.None))
         {
             Assert.Single(await index.SearchAsync(["live"], requireAll: true, 5, default));
+            Assert.Equal(["Not searched, because they cannot be read: one.md"], (await index.DescribeOmissionsAsync(1, default)).Lines);
         }
 
         Assert.Equal(2, (await index.SearchAsync(["live"], requireAll: true, 5, default)).Count);
