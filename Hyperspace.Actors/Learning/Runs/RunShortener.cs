@@ -80,12 +80,14 @@ public static partial class RunShortener
     }
 
     // Lessons come from a failure and the two calls after it. The run's start and end come next.
+    // Take directly after ThenBy selects with a quicksort whose worst case is this key, so the list is sorted fully first.
     private static List<TrajectoryStepView> SelectSteps(IReadOnlyList<TrajectoryStepView> steps) =>
         [
             .. Enumerable
                 .Range(0, steps.Count)
                 .OrderBy(i => steps[i].Ok && steps[Math.Max(0, i - 1)].Ok && steps[Math.Max(0, i - 2)].Ok)
                 .ThenBy(i => Math.Min(i, steps.Count - 1 - i))
+                .ToList()
                 .Take(TrajectoryRules.MaxSteps)
                 .Order()
                 .Select(i => steps[i]),
