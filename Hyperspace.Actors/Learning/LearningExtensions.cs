@@ -173,7 +173,7 @@ public static class LearningExtensions
         {
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
-        services.AddSingleton<IRunTraces, RunTraces>().AddSingleton<RunWorkEraser>();
+        services.AddSingleton<IRunTraces, RunTraces>().AddSingleton<RunWorkEraser>().AddSingleton<BegunErasures>();
         services.AddSingleton<RunRestorer>().AddSingleton<RunRecorder>().AddSingleton<ExampleRecorder>().AddSingleton<RecentWording>();
         services.AddSingleton<TaskRecorder>().AddSingleton<PlanSteps>().AddSingleton<UnreviewedTasks>().AddSingleton<FeedbackIntake>();
         services.AddSingleton<TaskPlaybooks>().AddSingleton<ITaskPlaybooks>(s => s.GetRequiredService<TaskPlaybooks>());
@@ -208,6 +208,7 @@ public static class LearningExtensions
             s.GetRequiredService<RunEffects>(),
             s.GetRequiredService<IRunTraces>(),
             s.GetRequiredService<RunWorkEraser>(),
+            s.GetRequiredService<BegunErasures>(),
             s.GetRequiredService<TaskRecorder>(),
             s.GetRequiredService<FeedbackRecords>(),
             s.GetServices<IErasureParticipant>(),

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
@@ -52,6 +53,7 @@ public sealed class RunEraser
     private readonly RunEffects _effects;
     private readonly IRunTraces _traces;
     private readonly RunWorkEraser _work;
+    private readonly BegunErasures _begun;
     private readonly TaskRecorder _tasks;
     private readonly FeedbackRecords _sealed;
     private readonly IEnumerable<IErasureParticipant> _participants;
@@ -65,6 +67,7 @@ public sealed class RunEraser
         RunEffects effects,
         IRunTraces traces,
         RunWorkEraser work,
+        BegunErasures begun,
         TaskRecorder tasks,
         FeedbackRecords feedback,
         IEnumerable<IErasureParticipant> participants,
@@ -78,6 +81,7 @@ public sealed class RunEraser
         _effects = effects;
         _traces = traces;
         _work = work;
+        _begun = begun;
         _tasks = tasks;
         _sealed = feedback;
         _participants = participants;
@@ -99,14 +103,16 @@ public sealed class RunEraser
             await PrepareAsync(ErasureTarget.In(scope, hash, runId: null)).ConfigureAwait(false);
 
             // Without a circle, feedback waits for its run as a private record.
-            var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = _sealed.NextTime() };
-            var audiences = circles.Union([_directory.In(scope).DefaultAudience]);
-            var requests = (scope.TaskTypes ?? [""]).Select(taskType => new RunErasure(erasure) { TaskType = taskType });
-            var publishing = audiences.Select(audience => _records.PublishAsync([.. requests.Select(request => SignErasure(request, audience))]));
-            var published = await Task.WhenAll(publishing).ConfigureAwait(false);
-
-            // The requests come first, because they also erase the runs that arrive later.
-            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
+            var erasure = new BegunErasure
+            {
+                User = ByteString.CopyFrom(hash),
+                Locators = { SelectLocators(hash, run => run.IsIn(scope)) },
+                Audiences = { circles.Union([_directory.In(scope).DefaultAudience]).Select(audience => audience.Value) },
+                TaskTypes = { scope.TaskTypes ?? [""] },
+                TimeMs = _sealed.NextTime(),
+            };
+            var id = Guid.NewGuid().ToString();
+            var (published, changes) = await _begun.RunAsync(id, erasure, DeleteAsync).ConfigureAwait(false);
             var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
             if (published.Select(reply => reply.Refusal).OfType<Refusal>().FirstOrDefault() is { } refusal)
             {
@@ -116,6 +122,14 @@ public sealed class RunEraser
             var confirming = published.Take(circles.Count).Select(reply => reply.Value!.WaitAsync(Publication.AllMembers));
             var confirmations = await Task.WhenAll(confirming).ConfigureAwait(false);
             return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = confirmations.Contains(0) };
+
+            // The requests come first, because they also erase the runs that arrive later.
+            async Task<(Reply<Publication>[], List<RunRated>)> DeleteAsync(BegunErasure begun)
+            {
+                var requests = begun.Audiences.Select(audience => begun.TaskTypes.Select(taskType => SignRequest(begun, taskType, new(audience))));
+                var replies = await Task.WhenAll(requests.Select(signed => _records.PublishAsync([.. signed]))).ConfigureAwait(false);
+                return (replies, await _store.EraseAsync(id, hash, run => run.IsIn(scope)).ConfigureAwait(false));
+            }
         });
 
     /// <summary>Deletes one of this peer's runs or tasks and its feedback, and retracts its copy.</summary>
@@ -151,14 +165,24 @@ public sealed class RunEraser
         });
 
     /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
-    internal Task ResumeErasuresAsync()
+    internal async Task ResumeErasuresAsync()
     {
-        if (_store.ListPendingErasures() is not { Count: > 0 } pending)
+        foreach (var (id, erasure) in _begun.ListInterrupted())
         {
-            return Task.CompletedTask;
+            if (erasure.TaskId.Length > 0)
+            {
+                await _begun.RunAsync(id, erasure, DeleteTaskAsync).ConfigureAwait(false);
+            }
+            else
+            {
+                await DeleteSelectedAsync(id, erasure).ConfigureAwait(false);
+            }
         }
 
-        return CompleteErasureAsync(pending);
+        if (_store.ListPendingErasures() is { Count: > 0 } pending)
+        {
+            await CompleteErasureAsync(pending).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Returns the check for a run or a rating that was on its way since a time, or null if it names no user or no time.</summary>
@@ -193,14 +217,16 @@ public sealed class RunEraser
 
     internal async Task ApplyErasureAsync(SignedEnvelope record, RunErasure erasure)
     {
-        if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
+        // The feed repeats every record after a start.
+        if (!erasure.User.IsEmpty && record.Author.ToString() != _self && !_store.IsErased(record.Id))
         {
             await PrepareAsync(ErasureTarget.From(erasure, record.Audience)).ConfigureAwait(false);
-            var erased = await _store.EraseAsync(record.Id, erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience)).ConfigureAwait(false);
+            var selected = SelectLocators(erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience));
+            var erased = await DeleteSelectedAsync(record.Id, new BegunErasure { User = erasure.User, Locators = { selected } }).ConfigureAwait(false);
             await CompleteErasureAsync(erased).ConfigureAwait(false);
         }
 
-        // The feed repeats every record after a start, and each deletion rebuilds a file.
+        // Each deletion rebuilds a file, so it is not repeated either.
         if (erasure.ResultTags.Count > 0 && record.Author.ToString() != _self && !_store.IsErased(record.Id))
         {
             await _traces.EraseResultsAsync(erasure.ResultTags.Take(MaxLocatorsPerRecord)).ConfigureAwait(false);
@@ -234,7 +260,42 @@ public sealed class RunEraser
             return read.Refusal ?? Unsettled;
         }
 
-        if (await _work.EraseTaskAsync(new(taskId)).ConfigureAwait(false) is not { } runs)
+        return await _begun.RunAsync(Guid.NewGuid().ToString(), new BegunErasure { TaskId = taskId }, DeleteTaskAsync).ConfigureAwait(false);
+    }
+
+    // A repeat must not select again: it would reach the user's later runs, and the deletions can hide that tenants share the user's ID.
+    private Task<List<RunRated>> DeleteSelectedAsync(string id, BegunErasure erasure) => _begun.RunAsync(id, erasure, async begun =>
+        {
+            // A circle that this peer has left refuses its requests, which must not hold back the others.
+            await Task.WhenAll(begun.Audiences.Select(audience => _sealed.PublishAsync([.. SignMissingRequests(begun, new(audience))]))).ConfigureAwait(false);
+            var selected = begun.Locators.ToHashSet();
+            return await _store.EraseAsync(id, begun.User.ToByteArray(), run => selected.Contains(run.Locator)).ConfigureAwait(false);
+        });
+
+    private IEnumerable<string> SelectLocators(byte[] user, Func<LoggedRun, bool> isIncluded) =>
+        _store.ListOfUser(user).Where(isIncluded).Select(run => run.Locator);
+
+    // Members would apply a second signature as a new request.
+    private IEnumerable<SignedEnvelope> SignMissingRequests(BegunErasure begun, Audience audience) =>
+        from taskType in begun.TaskTypes
+        let sent = _records.FindOwn(GetErasureSlot(begun.User, taskType), audience)?.TryParse(RunErasure.Parser)
+        where sent is null || sent.TimeMs < begun.TimeMs
+        select SignRequest(begun, taskType, audience);
+
+    private SignedEnvelope SignRequest(BegunErasure begun, string taskType, Audience audience) =>
+        SignErasure(
+            new RunErasure
+            {
+                User = begun.User,
+                TimeMs = begun.TimeMs,
+                TaskType = taskType,
+            },
+            audience
+        );
+
+    private async Task<Reply<RunsErased>> DeleteTaskAsync(BegunErasure erasure)
+    {
+        if (await _work.EraseTaskAsync(new(erasure.TaskId)).ConfigureAwait(false) is not { } runs)
         {
             return Unsettled;
         }

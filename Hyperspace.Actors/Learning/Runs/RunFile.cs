@@ -50,6 +50,7 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
         CREATE TABLE IF NOT EXISTS task_runs (work TEXT PRIMARY KEY, run_id TEXT NOT NULL, time_ms INTEGER NOT NULL) WITHOUT ROWID;
         CREATE INDEX IF NOT EXISTS task_runs_by_time ON task_runs (time_ms);
         CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS begun_erasures (id TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS pending_erasures (id TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS agents (hash TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS run_agents (number INTEGER PRIMARY KEY, hash TEXT NOT NULL);
@@ -161,6 +162,7 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
                 ("contents", [_, byte[] bytes]) => RunContent.Parser.ParseFrom(bytes) is { Id.Length: >= 32 and <= 64, Run: not null },
                 ("failures", [.., byte[] bytes]) => FailureEvidence.Parser.ParseFrom(bytes) is not null,
                 ("agents", [_, byte[] bytes]) => AgentVersion.Parser.ParseFrom(bytes) is not null,
+                ("begun_erasures", [_, byte[] bytes]) => BegunErasure.Parser.ParseFrom(bytes) is not null,
                 ("pending_erasures", [_, byte[] bytes]) => TrajectoryRules.IsTrajectoryId(PendingErasure.Parser.ParseFrom(bytes).Locator),
                 _ => true,
             };

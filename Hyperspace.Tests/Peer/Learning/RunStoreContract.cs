@@ -132,6 +132,20 @@ public abstract class RunStoreContract : IDisposable
     }
 
     [SkippableFact]
+    public async Task Interrupted_erasure_keeps_its_first_selection_until_it_ends()
+    {
+        await OpenAsync();
+        var begun = new BegunErasures(_database!);
+        var first = new BegunErasure { Locators = { "a" } };
+
+        await Assert.ThrowsAsync<IOException>(() => begun.RunAsync<bool>("id", first, _ => throw new IOException()));
+
+        Assert.Equal([("id", first)], begun.ListInterrupted());
+        Assert.Equal((first, 0), await begun.RunAsync("id", new(), stored => Task.FromResult((stored, begun.ListInterrupted().Count))));
+        Assert.Empty(begun.ListInterrupted());
+    }
+
+    [SkippableFact]
     public async Task Full_store_keeps_unread_corrections_and_new_runs_and_loses_unrated_runs_first()
     {
         var store = await OpenAsync();
