@@ -74,9 +74,22 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     public async Task<IReadOnlyList<ScopedToken>> ListAsync()
     {
         var state = await GetStateAsync().ConfigureAwait(false);
-        var valid = state.WithoutExpired(time.GetUtcNow()).Tokens.Values;
-        return [.. valid.OrderBy(token => token.Name, StringComparer.Ordinal)];
+        return SortValid(state.Tokens.Values);
     }
+
+    /// <summary>Lists the valid tokens that have any of the task types, ordered by name.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<IReadOnlyList<ScopedToken>> ListAsync(IEnumerable<string> taskTypes) =>
+        SortValid((await GetStateAsync().ConfigureAwait(false)).FindByTaskTypes(taskTypes));
+
+    /// <summary>Returns the valid token that has a name, or null.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<ScopedToken?> FindByNameAsync(string name) =>
+        (await GetStateAsync().ConfigureAwait(false)).FindByName(name) is { } token ? Find(token.Id) : null;
+
+    /// <summary>Returns the sum of the valid tokens' remaining limits, in USDC.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<decimal> SumRemainingAsync() => (await GetStateAsync().ConfigureAwait(false)).SumRemaining(time.GetUtcNow());
 
     /// <summary>Calls <paramref name="onEnded"/> when a token is revoked, expires or moves. Cancellation ends the task without an exception.</summary>
     public async Task WatchAsync(ScopedToken token, Action onEnded, CancellationToken cancellationToken)
@@ -171,6 +184,12 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
 
     // A secret has 192 random bits, so a fast hash without a salt is enough.
     internal static byte[] Hash(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
+
+    private List<ScopedToken> SortValid(IEnumerable<ScopedToken> tokens)
+    {
+        var now = time.GetUtcNow();
+        return [.. tokens.Where(token => !token.IsExpired(now)).OrderBy(token => token.Name, StringComparer.Ordinal)];
+    }
 
     private async ValueTask<TokensState> GetStateAsync()
     {

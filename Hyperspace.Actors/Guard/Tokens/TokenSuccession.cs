@@ -20,8 +20,9 @@ internal sealed class TokenSuccession
         // Every holder of a key space has the task types of its first holder, so tokens without a common task type do not matter.
         var taskTypes = token.CanSpend ? token.GetGrant()!.TaskTypes : [];
         var hasEnded = state
-            .Ended.Concat(state.Tokens.Values)
-            .Where(other => other.CanSpend && other.SecretHash != token.SecretHash && other.GetGrant()!.TaskTypes.Any(taskTypes.Contains))
+            .FindEnded(taskTypes)
+            .Concat(state.FindByTaskTypes(taskTypes))
+            .Where(other => other.CanSpend && other.SecretHash != token.SecretHash)
             .ToLookup(other => other.IsRevoked || other.IsExpired(token.CreatedAt));
         _token = token;
         _tenant = token.GetTenant();

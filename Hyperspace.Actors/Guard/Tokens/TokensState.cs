@@ -9,23 +9,48 @@ namespace Hyperspace.Actors.Guard.Tokens;
 internal sealed record DailyLimit(int Day, ulong MicroUnits);
 
 /// <summary>The tokens that are not revoked, by ID. An event is a token after a change. This type is immutable and does no I/O.</summary>
-internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Tokens)
+internal sealed record TokensState
 {
     private static readonly Refusal Revoked = new(
         ErrorCodes.OperationDenied,
         "The token was revoked. Create another token with 'hyperspace token create NAME'."
     );
 
-    public static TokensState Empty { get; } = new(ImmutableDictionary<string, ScopedToken>.Empty);
+    public static TokensState Empty { get; } = new();
+
+    public ImmutableDictionary<string, ScopedToken> Tokens { get; private init; } = [];
 
     /// <summary>The latest revoked and expired tokens, oldest first. A replacement continues their daily share and their keys.</summary>
     public ImmutableList<ScopedToken> Ended { get; private init; } = [];
 
     private TenantSpending Usage { get; init; } = TenantSpending.Count(day: 0, []);
 
-    /// <summary>Returns the state without the tokens that have expired.</summary>
-    public TokensState WithoutExpired(DateTimeOffset now) =>
-        new(Tokens.RemoveRange(Tokens.Values.Where(token => token.IsExpired(now)).Select(token => token.Id)));
+    private TokenIndex<string> Index { get; init; } = TokenIndex<string>.Empty;
+
+    // The key is a token's position among all that ever ended.
+    private TokenIndex<long> EndedIndex { get; init; } = TokenIndex<long>.Empty;
+
+    private long FirstEndedPosition { get; init; }
+
+    private ImmutableSortedSet<(DateTimeOffset At, string Id)> Expiries { get; init; } =
+        ImmutableSortedSet.Create<(DateTimeOffset At, string Id)>(
+            Comparer<(DateTimeOffset At, string Id)>.Create((a, b) => a.At != b.At ? a.At.CompareTo(b.At) : string.CompareOrdinal(a.Id, b.Id))
+        );
+
+    private decimal RemainingSum { get; init; }
+
+    /// <summary>Returns the token that has a name, which may have expired, or null.</summary>
+    public ScopedToken? FindByName(string name) => Index.FindByName(name).Select(id => Tokens[id]).MaxBy(token => token.CreatedAt);
+
+    /// <summary>Returns the tokens that have any of the task types, which may have expired.</summary>
+    public IEnumerable<ScopedToken> FindByTaskTypes(IEnumerable<string> taskTypes) => Index.FindByTaskTypes(taskTypes).Select(id => Tokens[id]);
+
+    /// <summary>Returns the tokens in <see cref="Ended"/> that have any of the task types, oldest first.</summary>
+    public IEnumerable<ScopedToken> FindEnded(IEnumerable<string> taskTypes) =>
+        EndedIndex.FindByTaskTypes(taskTypes).Order().Select(position => Ended[(int)(position - FirstEndedPosition)]);
+
+    /// <summary>Returns the sum of the valid tokens' remaining limits, in USDC.</summary>
+    public decimal SumRemaining(DateTimeOffset now) => RemainingSum - ListExpired(now).Sum(GetRemaining);
 
     /// <summary>Returns the event for a command, or a refusal.</summary>
     public Reply<ScopedToken> Decide(ScopedTokenCommand command, DailyLimit? daily = null) =>
@@ -34,7 +59,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             ScopedTokenCommand.Create create => Create(create.Token),
             ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
             ScopedTokenCommand.Revoke revoke => NotFound(revoke.Name),
-            ScopedTokenCommand.Update update => WithoutExpired(update.Now).Update(update),
+            ScopedTokenCommand.Update update => Update(update),
             ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(
                 token,
                 reserve,
@@ -62,18 +87,52 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             return End(token);
         }
 
-        var expired = Tokens.ContainsKey(token.Id) ? [] : Tokens.Values.Where(other => other.IsExpired(token.CreatedAt));
-        return expired.Aggregate(this with { Tokens = Tokens.SetItem(token.Id, token), Usage = Recount(token) }, (state, other) => state.End(other));
+        var known = Tokens.GetValueOrDefault(token.Id);
+        var expiries = known is null || known.ExpiresAt == token.ExpiresAt ? Expiries : Expiries.Remove(GetExpiry(known));
+        var next = this with
+        {
+            Tokens = Tokens.SetItem(token.Id, token),
+            Index = known is null ? Index.Add(token.Id, token) : Index,
+            Expiries = expiries.Add(GetExpiry(token)),
+            RemainingSum = RemainingSum - GetRemaining(known) + GetRemaining(token),
+            Usage = Recount(token),
+        };
+        return known is null ? ListExpired(token.CreatedAt).Aggregate(next, (state, other) => state.End(other)) : next;
     }
+
+    private static (DateTimeOffset At, string Id) GetExpiry(ScopedToken token) => (token.ExpiresAt ?? DateTimeOffset.MaxValue, token.Id);
+
+    private static decimal GetRemaining(ScopedToken? token) => token?.Remaining.ToDecimal() ?? 0;
+
+    private IEnumerable<ScopedToken> ListExpired(DateTimeOffset now) => Expiries.TakeWhile(expiry => expiry.At <= now).Select(expiry => Tokens[expiry.Id]);
 
     private TokensState End(ScopedToken token)
     {
         token = token with { IsRevoked = true, Reservations = [], Holds = [] };
-        var spenders = token.CanSpend ? Ended.Add(token) : Ended;
-        return new(Tokens.Remove(token.Id)) { Ended = [.. spenders.TakeLast(TokenLimits.MaxTokens)], Usage = Recount(token) };
+        var known = Tokens.GetValueOrDefault(token.Id);
+        var next = this with
+        {
+            Tokens = Tokens.Remove(token.Id),
+            Index = Index.Remove(token.Id, token),
+            Expiries = Expiries.Remove(GetExpiry(known ?? token)),
+            RemainingSum = RemainingSum - GetRemaining(known),
+            Usage = Recount(token),
+        };
+        return token.CanSpend ? next.AddEnded(token) : next;
     }
 
-    private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
+    private TokensState AddEnded(ScopedToken token)
+    {
+        var next = this with { Ended = Ended.Add(token), EndedIndex = EndedIndex.Add(FirstEndedPosition + Ended.Count, token) };
+        return Ended.Count < TokenLimits.MaxTokens
+            ? next
+            : next with
+            {
+                Ended = next.Ended.RemoveAt(0),
+                EndedIndex = next.EndedIndex.Remove(FirstEndedPosition, Ended[0]),
+                FirstEndedPosition = FirstEndedPosition + 1,
+            };
+    }
 
     private Reply<ScopedToken> Create(ScopedToken token)
     {
@@ -85,13 +144,12 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             );
         }
 
-        var valid = WithoutExpired(token.CreatedAt);
-        if (valid.FindByName(token.Name) is not null)
+        if (FindByName(token.Name)?.IsExpired(token.CreatedAt) == false)
         {
             return new Refusal(ErrorCodes.Conflict, $"A token named '{token.Name}' already exists. Choose another name, or revoke that token first.");
         }
 
-        if (valid.Tokens.Count >= TokenLimits.MaxTokens)
+        if (Tokens.Count - ListExpired(token.CreatedAt).Count() >= TokenLimits.MaxTokens)
         {
             return new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {TokenLimits.MaxTokens} scoped tokens. Revoke a token first.");
         }
@@ -101,7 +159,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private Reply<ScopedToken> Update(ScopedTokenCommand.Update update)
     {
-        if (FindByName(update.Name) is not { IsPersistent: true } token)
+        if (FindByName(update.Name) is not { IsPersistent: true } token || token.IsExpired(update.Now))
         {
             return NotFound(update.Name);
         }

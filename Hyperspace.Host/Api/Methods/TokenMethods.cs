@@ -105,7 +105,7 @@ internal sealed class TokenMethods(
             throw JsonRpcException.BadParams("A token can move only to a circle. Pass a circle's name, or create another token.");
         }
 
-        if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
+        if (await tokens.FindByNameAsync(request.Name) is { } known)
         {
             RequireApproval(known.Scope, circle ?? known.Audience, known.Grant, known.IsRemote || known.IsAkkaKey);
         }
@@ -184,18 +184,14 @@ internal sealed class TokenMethods(
     }
 
     private async Task<List<string>> FindSharingAsync(string name, IEnumerable<string> taskTypes) =>
-        [
-            .. from other in await tokens.ListAsync()
-            where other.Name != name && other.GetGrant()?.TaskTypes.Intersect(taskTypes).Any() == true
-            select other.Name,
-        ];
+        [.. from other in await tokens.ListAsync(taskTypes) where other.Name != name select other.Name];
 
     private async Task<Dto.TokenInfo> WarnAsync(Dto.TokenInfo token)
     {
         List<string> warnings = [];
         var daily = (decimal)options.DailyLimitMicro / Amount.Scale;
         var remaining = token.Limit - token.Spent;
-        var others = (await tokens.ListAsync()).Where(other => other.Name != token.Name).Sum(other => other.Remaining.ToDecimal());
+        var others = await tokens.SumRemainingAsync() - ((await tokens.FindByNameAsync(token.Name))?.Remaining.ToDecimal() ?? 0);
         if (remaining > Math.Max(0, (daily - others) / 2))
         {
             warnings.Add(

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FsCheck.Xunit;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard.Tokens;
@@ -11,6 +10,9 @@ public class TokensStateTests
 {
     private const ulong Limit = 600;
     private static readonly ScopedToken Key = CreateKey("app", 0);
+    private static readonly Lazy<TokensState> Full = new(() =>
+        Enumerable.Range(0, TokenLimits.MaxTokens).Aggregate(TokensState.Empty, (state, i) => state.Apply(CreateKey($"key-{i}", i)))
+    );
 
     [Property(MaxTest = 300)]
     public void Payments_never_exceed_the_limit_under_any_interleaving_and_crash((byte Action, byte Request, byte Micro)[] steps)
@@ -169,8 +171,40 @@ public class TokensStateTests
     [InlineData("another", ErrorCodes.TooLarge)]
     public void Invalid_duplicate_or_surplus_key_is_refused(string name, string code)
     {
-        var full = new TokensState(Enumerable.Range(0, TokenLimits.MaxTokens).ToImmutableDictionary(i => $"{i}", i => CreateKey($"key-{i}", (byte)i)));
-        Assert.Equal(code, full.Decide(new ScopedTokenCommand.Create(CreateKey(name, 255))).Refusal?.Code);
+        Assert.Equal(code, Full.Value.Decide(new ScopedTokenCommand.Create(CreateKey(name, -1))).Refusal?.Code);
+    }
+
+    [Fact]
+    public void Oldest_ended_token_leaves_the_index_at_the_limit()
+    {
+        var ended = Enumerable.Range(0, TokenLimits.MaxTokens + 1).Select(i => CreateKey($"key-{i}", i) with { IsRevoked = true }).ToList();
+        var state = ended.Aggregate(TokensState.Empty, (before, token) => before.Apply(token));
+
+        var found = state.FindEnded(((ScopedToken[])[ended[^1], ended[1], ended[0]]).SelectMany(token => token.GetGrant()!.TaskTypes));
+
+        Assert.Equal([ended[1].Id, ended[^1].Id], found.Select(token => token.Id));
+    }
+
+    [Property(MaxTest = 100)]
+    public void Indexes_agree_with_a_scan_after_any_changes((byte Action, byte Name, byte Lifetime)[] steps)
+    {
+        var state = TokensState.Empty;
+        foreach (var (number, (action, key, lifetime)) in steps.Index())
+        {
+            var (name, now) = ($"app{key % 4}", Key.CreatedAt.AddSeconds(number));
+            var expiry = now.AddSeconds(1 + (lifetime % 8));
+            ScopedTokenCommand command = (action % 4) switch
+            {
+                0 => new ScopedTokenCommand.Revoke(name),
+                1 => new ScopedTokenCommand.Update(name, now, Amount.MicroUsdc(lifetime), expiry, null),
+                _ => new ScopedTokenCommand.Create(CreateKey(name, number) with { CreatedAt = now, ExpiresAt = expiry }),
+            };
+            state = state.Decide(command).Value is { } change ? state.Apply(change) : state;
+
+            Assert.Equal(state.Tokens.Values.SingleOrDefault(token => token.Name == name), state.FindByName(name));
+            Assert.Equal(state.Tokens.Values.Where(token => !token.IsExpired(now)).Sum(token => token.Remaining.ToDecimal()), state.SumRemaining(now));
+            Assert.Equal(state.Ended.Where(token => token.Name == name), state.FindEnded([ScopedToken.GetDefaultTaskType(name)]));
+        }
     }
 
     [Fact]
@@ -193,8 +227,11 @@ public class TokensStateTests
         Assert.Equal("0a0361707012010918d804200528013001", Convert.ToHexStringLower(TokensJournal.Format.ToBytes(key)));
     }
 
-    private static ScopedToken CreateKey(string name, byte seed) =>
-        new(name, Amount.MicroUsdc(Limit), DateTimeOffset.FromUnixTimeMilliseconds(1)) { SecretHash = ByteString.CopyFrom([seed, .. new byte[31]]) };
+    private static ScopedToken CreateKey(string name, int seed) =>
+        new(name, Amount.MicroUsdc(Limit), DateTimeOffset.FromUnixTimeMilliseconds(1))
+        {
+            SecretHash = ByteString.CopyFrom([.. BitConverter.GetBytes(seed), .. new byte[28]]),
+        };
 
     private static T RoundTrip<T>(T record)
         where T : class => (T)TokensJournal.Format.FromBytes(TokensJournal.Format.GetManifest(record), TokensJournal.Format.ToBytes(record));
