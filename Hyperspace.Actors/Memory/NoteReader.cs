@@ -104,8 +104,13 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
+        // All notes of a file can have one time, and each candidate is read from the disk.
+        var code = store.Content.GetHashCode(StringComparison.Ordinal);
         var simultaneous = view.All.Where(note =>
-            (long)note.WallMs == atMs && (store.Key is null || note.Key is null || note.Key.Name == store.Key) && store.Scope.OwnsText(note.TenantId)
+            (long)note.WallMs == atMs
+            && note.TextCode == code
+            && (store.Key is null || note.Key is null || note.Key.Name == store.Key)
+            && store.Scope.OwnsText(note.TenantId)
         );
         var visible = simultaneous.Where(note => note.Audience == store.Audience || (view.IsMine(note) && store.Scope.Includes(note.Audience, note.Project)));
         return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);

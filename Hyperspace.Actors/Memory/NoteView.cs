@@ -211,7 +211,11 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             HeldFor = content.HasHeldFor ? $"for {content.HeldFor}" : "",
             Replaces = content.Replaces,
         };
-        return NoteInfo.From(item, content) with { TextHash = BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(text.ToByteArray())) };
+        return NoteInfo.From(item, content) with
+        {
+            TextHash = BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(text.ToByteArray())),
+            TextCode = content.Text.GetHashCode(StringComparison.Ordinal),
+        };
     }
 
     private static IEnumerable<string> GetTargets(ForgetRecord forget) =>

@@ -197,7 +197,34 @@ internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
         var type = request.GetType();
         var parameters = type.GetProperties().Length == 0 ? "{}" : JsonSerializer.Serialize(request, type, ApiJson.Options);
         using var reply = await SendAsync(GetMethod(type), parameters, cancellationToken);
-        return (TResult)ResultReader.Read(GetResult(reply.RootElement).Clone(), typeof(TResult))!;
+        return ReadResult<TResult>(reply.RootElement);
+    }
+
+    /// <summary>Sends calls in one batch. The peer starts them in order, and runs them concurrently.</summary>
+    /// <returns>A completed task for each call, with its result or its <see cref="CommandException"/>.</returns>
+    public async Task<Task<TResult>[]> CallBatchAsync<TResult>(IReadOnlyList<(string Method, string Parameters)> calls, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var body = $"[{string.Join(',', calls.Select(call => FormatCall(call.Method, call.Parameters)))}]";
+            using var replies = await PostAsync(calls[0].Method, body, cancellationToken);
+
+            // The peer replies in the order of the calls, or with one error for the whole batch.
+            var root = replies.RootElement;
+            var results = calls.Select((call, i) => ReadAsync(root.ValueKind == JsonValueKind.Array ? root[i] : root, call.Parameters)).ToArray();
+            await ((Task)Task.WhenAll(results)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return results;
+        }
+        catch (CommandException e)
+        {
+            return [.. calls.Select(_ => Task.FromException<TResult>(e))];
+        }
+
+        static async Task<TResult> ReadAsync(JsonElement reply, string parameters)
+        {
+            await PrintNoticesAsync(reply, parameters);
+            return ReadResult<TResult>(reply);
+        }
     }
 
     /// <summary>Returns the name of a request record's method.</summary>
@@ -265,6 +292,8 @@ internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
     private string FormatCall(string method, string parameters) =>
         $$"""{"jsonrpc":"2.0","id":{{Interlocked.Increment(ref _lastId)}},"method":"{{method}}","params":{{parameters}}}""";
 
+    private static TResult ReadResult<TResult>(JsonElement reply) => (TResult)ResultReader.Read(GetResult(reply).Clone(), typeof(TResult))!;
+
     private static JsonElement GetResult(JsonElement reply)
     {
         if (reply.TryGetProperty("error", out var error))
@@ -281,17 +310,17 @@ internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
 
     private async Task<JsonDocument> SendAsync(string method, string parameters, CancellationToken cancellationToken)
     {
-        var reply = await PostAsync(method, parameters, cancellationToken);
+        var reply = await PostAsync(method, FormatCall(method, parameters), cancellationToken);
         await PrintNoticesAsync(reply.RootElement, parameters);
         return reply;
     }
 
-    private async Task<JsonDocument> PostAsync(string method, string parameters, CancellationToken cancellationToken)
+    private async Task<JsonDocument> PostAsync(string method, string body, CancellationToken cancellationToken)
     {
         try
         {
             // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
-            using var content = new StringContent(FormatCall(method, parameters), new MediaTypeHeaderValue("application/json"));
+            using var content = new StringContent(body, new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
             await ThrowIfFailedAsync(response, cancellationToken);
             return StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));

@@ -335,6 +335,9 @@ internal sealed record NoteInfo
     /// <summary>The hash of the note's key, text and approval state. Only <see cref="NoteView"/> sets it.</summary>
     public UInt128 TextHash { get; init; }
 
+    /// <summary>The hash code of the text alone, which is valid only in this process.</summary>
+    public int TextCode { get; init; }
+
     /// <summary>Creates the metadata for a note.</summary>
     /// <param name="record">The note's record.</param>
     /// <param name="content">The note's content, or null if the note is encrypted for another peer.</param>

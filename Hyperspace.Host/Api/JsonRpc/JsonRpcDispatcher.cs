@@ -91,6 +91,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 );
             }
 
+            // The calls start in order, which keeps the order of imported notes and lessons.
             var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallInBatchAsync(call, client, cancellationToken)).ToList());
             return BatchReply(replies.Where(reply => reply.Length > 0));
         }

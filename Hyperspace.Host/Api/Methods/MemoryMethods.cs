@@ -12,7 +12,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>memory.*</c> API methods.</summary>
 internal sealed class MemoryMethods(PeerActors actors, IPeerDirectory directory) : IApiMethods
 {
-    private const string DuplicateNotice = "The note already exists, so nothing was stored.";
+    /// <summary>The notice of a <c>memory.store</c> call that changed nothing.</summary>
+    internal const string DuplicateNotice = "The note already exists, so nothing was stored.";
     private const string HeldRemedy =
         "A search result that lists a stranger counts as such text. To share the note yourself, pass the circle's name in 'audience'.";
     private const string WaitingNotice = "The note is waiting: no other member has received it yet. It is sent when a member is online.";

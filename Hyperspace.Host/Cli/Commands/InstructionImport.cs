@@ -103,11 +103,11 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     {
         using var client = ApiClient.ForDataDirectory(data).InProject(Root);
         var refused = 0;
-        foreach (var lesson in Added)
+        await foreach (var (lesson, call) in client.CallEachAsync(Added, lesson => lesson, cancellationToken))
         {
             try
             {
-                await client.CallAsync(lesson, cancellationToken);
+                await call;
                 await log.SetAsync(lesson.TaskType + GetKey(lesson.Text), Circle);
             }
             catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
@@ -121,7 +121,11 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         foreach (var lesson in Removed)
         {
             await log.SetAsync(lesson.TaskType + GetKey(lesson.Text));
-            await client.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
+        }
+
+        await foreach (var (_, call) in client.CallEachAsync(Removed, lesson => new LessonsDelete(lesson.Id), cancellationToken))
+        {
+            await call;
         }
 
         return refused;

@@ -132,9 +132,12 @@ internal static class LessonsCommand
         }
 
         List<Lesson> sent = [];
-        foreach (var lesson in lessons)
+        using (ProgressIndicator.Start("Publishing"))
         {
-            sent.Add(await cli.CallAsync(new LessonsPublish(lesson.Id, audience)));
+            await foreach (var (_, call) in cli.Api.CallEachAsync(lessons, lesson => new LessonsPublish(lesson.Id, audience), cli.Token))
+            {
+                sent.Add(await call);
+            }
         }
 
         await cli.ReportAsync(sent, $"Published the lessons ({sent.Count}) to {recipients}.{DescribeDelivery(sent[^1])}");

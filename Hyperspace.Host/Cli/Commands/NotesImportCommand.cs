@@ -4,6 +4,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -97,31 +99,50 @@ internal static class NotesImportCommand
 
     private static async Task ImportAsync(CommandContext cli, List<(int Line, ExportedNote Note)> notes, bool keepsAudience)
     {
+        var result = await StoreAsync(cli, notes, keepsAudience);
+        await cli.ReportAsync(result, $"Notes: {result.Imported} imported, {result.Existing} already stored, {result.Expired} expired.");
+        if (result.MadePrivate.Count > 0 && !cli.IsJson)
+        {
+            Print.Notices(
+                $"These notes were shared in the export, but are private on this peer: {string.Join(' ', result.MadePrivate)}",
+                "An import never changes an existing note. To share them, delete each with 'hyperspace notes delete ID', then import with --keep-audience."
+            );
+        }
+    }
+
+    private static async Task<ImportResult> StoreAsync(CommandContext cli, List<(int Line, ExportedNote Note)> notes, bool keepsAudience)
+    {
+        using var progress = ProgressIndicator.Start("Importing");
         var imported = 0;
         var existing = 0;
-        var expired = 0;
         var madePrivate = new HashSet<string>();
 
         // An earlier release also exported overwritten notes. They stay current for the readers that lack the update.
         var updates = notes.Where(entry => entry.Note.ExpiresAt is null).Select(entry => (entry.Note.Id, entry.Note.Audience)).ToHashSet();
-        foreach (var (line, note) in notes.Where(entry => entry.Note.ReplacedBy is null || !updates.Contains((entry.Note.ReplacedBy, entry.Note.Audience))))
-        {
-            if (note.ExpiresAt <= RealTime.Clock.GetUtcNow())
-            {
-                expired++;
-                continue;
-            }
+        var now = RealTime.Clock.GetUtcNow();
+        var isExpired = notes
+            .Where(entry => entry.Note.ReplacedBy is null || !updates.Contains((entry.Note.ReplacedBy, entry.Note.Audience)))
+            .ToLookup(entry => entry.Note.ExpiresAt <= now);
+        var expired = isExpired[true].Count();
 
-            var request = new MemoryStore(Values.ToElement(note.Content), note.SessionId, Tags: note.Tags, ExpiresAt: note.ExpiresAt, At: note.At)
-            {
-                Owner = note.Owner,
-                Audience = keepsAudience ? note.Audience : "private",
-                Key = keepsAudience || note.Audience == "private" ? note.Key : null,
-            };
+        // The peer makes a note wait for an earlier one with its key or its text, and the following notes would overtake it.
+        var calls = cli.Api.CallEachAsync(
+            isExpired[false],
+            entry => ToRequest(entry.Note, keepsAudience),
+            cli.Token,
+            entry => [entry.Note.Key, (entry.Note.Content, entry.Note.SessionId ?? "")]
+        );
+        await foreach (var ((line, note), call) in calls)
+        {
             StoredMemory stored;
             try
             {
-                stored = await cli.CallAsync(request);
+                stored = await call;
+            }
+            catch (CommandException e) when (e.Code == ErrorCodes.InvalidParams && note.ExpiresAt <= RealTime.Clock.GetUtcNow())
+            {
+                expired++;
+                continue;
             }
             catch (CommandException e)
             {
@@ -131,8 +152,7 @@ internal static class NotesImportCommand
                 );
             }
 
-            // With an explicit audience, the only notice is that the note already exists.
-            if (stored.Notice is null)
+            if (stored.Notice != MemoryMethods.DuplicateNotice)
             {
                 imported++;
             }
@@ -147,24 +167,16 @@ internal static class NotesImportCommand
             }
         }
 
-        await cli.ReportAsync(
-            new
-            {
-                imported,
-                existing,
-                expired,
-                madePrivate,
-            },
-            $"Notes: {imported} imported, {existing} already stored, {expired} expired."
-        );
-        if (madePrivate.Count > 0 && !cli.IsJson)
-        {
-            Print.Notices(
-                $"These notes were shared in the export, but are private on this peer: {string.Join(' ', madePrivate)}",
-                "An import never changes an existing note. To share them, delete each with 'hyperspace notes delete ID', then import with --keep-audience."
-            );
-        }
+        return new(imported, existing, expired, madePrivate);
     }
+
+    private static MemoryStore ToRequest(ExportedNote note, bool keepsAudience) =>
+        new(Values.ToElement(note.Content), note.SessionId, Tags: note.Tags, ExpiresAt: note.ExpiresAt, At: note.At)
+        {
+            Owner = note.Owner,
+            Audience = keepsAudience ? note.Audience : "private",
+            Key = keepsAudience || note.Audience == "private" ? note.Key : null,
+        };
 
     /// <summary>Reads a time that starts with its year, such as 2027-01-31 10:00. In other dates, the order of day and month is ambiguous.</summary>
     private sealed class TimeConverter : JsonConverter<DateTimeOffset>
@@ -176,6 +188,8 @@ internal static class NotesImportCommand
 
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) => writer.WriteStringValue(value);
     }
+
+    private sealed record ImportResult(int Imported, int Existing, int Expired, HashSet<string> MadePrivate);
 
     private sealed record ExportedNote(
         string Content,

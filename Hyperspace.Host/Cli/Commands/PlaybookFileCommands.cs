@@ -128,23 +128,27 @@ internal static class PlaybookFileCommands
     private static async Task ApplyAsync(CommandContext cli, PlaybookChanges changes, LessonsAdd template)
     {
         using var progress = ProgressIndicator.Start("Importing");
-        foreach (var item in changes.Added)
+        await SaveAsync(cli, changes.Added.Select(item => ToRequest(item, template)));
+        await SaveAsync(
+            cli,
+            changes.Edited.Select(edit =>
+                ToRequest(edit.New, template) with
+                {
+                    Replaces = edit.Old.Id,
+                    Audience = edit.Old.Audience == "public" ? edit.Old.Audience : null,
+                }
+            )
+        );
+
+        var isTakedown = changes.Deleted.ToLookup(lesson => GetRemoval(lesson).Name == "takedown");
+        await foreach (var (_, call) in cli.Api.CallEachAsync(isTakedown[true], lesson => new LessonsReview([lesson.Id], "takedown"), cli.Token))
         {
-            await SaveAsync(cli, ToRequest(item, template));
+            await call;
         }
 
-        foreach (var (old, item) in changes.Edited)
+        await foreach (var (lesson, call) in cli.Api.CallEachAsync(isTakedown[false], lesson => new LessonsDelete(lesson.Id), cli.Token))
         {
-            await SaveAsync(cli, ToRequest(item, template) with { Replaces = old.Id, Audience = old.Audience == "public" ? old.Audience : null });
-        }
-
-        foreach (var lesson in changes.Deleted)
-        {
-            if (GetRemoval(lesson).Name == "takedown")
-            {
-                await cli.Api.CallAsync(new LessonsReview([lesson.Id], "takedown"), cli.Token);
-            }
-            else if (await cli.Api.CallAsync(new LessonsDelete(lesson.Id), cli.Token) is { Audiences.Count: 0 })
+            if (await call is { Audiences.Count: 0 })
             {
                 Print.Notices($"Another peer wrote lesson {lesson.Id}, so it is hidden only here. An admin removes it with 'hyperspace lessons takedown'.");
             }
@@ -161,18 +165,21 @@ internal static class PlaybookFileCommands
             Source = item.ExportedId is { } id ? PlaybookChanges.GetSource(id) : null,
         };
 
-    private static async Task SaveAsync(CommandContext cli, LessonsAdd request)
+    private static async Task SaveAsync(CommandContext cli, IEnumerable<LessonsAdd> requests)
     {
-        try
+        await foreach (var (request, call) in cli.Api.CallEachAsync(requests, request => request, cli.Token))
         {
-            var saved = await cli.Api.CallAsync(request, cli.Token);
-            Print.Notices(saved.Status == "active" ? null : Explain(saved));
-        }
-        catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
-        {
-            // A lesson that an admin took down must not block the others.
-            Print.Notices($"Skipped '{Print.Shorten(request.Text)}'. {e.Message}");
-            cli.ExitCode = 1;
+            try
+            {
+                var saved = await call;
+                Print.Notices(saved.Status == "active" ? null : Explain(saved));
+            }
+            catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
+            {
+                // A lesson that an admin took down must not block the others.
+                Print.Notices($"Skipped '{Print.Shorten(request.Text)}'. {e.Message}");
+                cli.ExitCode = 1;
+            }
         }
     }
 }

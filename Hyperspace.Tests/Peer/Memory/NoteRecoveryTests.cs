@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
@@ -11,6 +12,29 @@ namespace Hyperspace.Tests.Memory;
 [ThoroughClass]
 public sealed class NoteRecoveryTests : RealTimeTest
 {
+    [Fact]
+    public async Task Import_keeps_a_sessions_order_and_finishes_after_a_refused_note()
+    {
+        var peer = await Network.StartAsync("peer");
+        var file = Path.Combine(peer.DataDirectory, "notes.jsonl");
+
+        // Only the order of storing tells notes of the same time apart. A note with an earlier note's text waits for that note.
+        List<string> texts = [.. Enumerable.Range(0, 70).Select(i => $"Note {i}"), "ok", "ok", "Last"];
+        await WriteAsync([.. texts.Take(40), ""]);
+        Assert.Matches("line 1: content is empty.* 40 notes were imported", (await ImportAsync()).Errors.ReplaceLineEndings(" "));
+
+        await WriteAsync(texts);
+        Assert.Contains("33 imported, 40 already stored", (await ImportAsync()).Output);
+        Assert.Equal(texts, (await peer.CallAsync(new MemoryList(Limit: 100))).Select(note => note.Content).Reverse());
+
+        Task<CliResult> ImportAsync() => Cli.RunAsync(null, "notes", "import", file, "--data", peer.DataDirectory);
+        Task WriteAsync(List<string> notes) =>
+            File.WriteAllLinesAsync(
+                file,
+                notes.Select((text, i) => $$"""{"content":"{{text}}","sessionId":"s","at":"2020-01-0{{(i > 70 ? 2 : 1)}}T00:00:00Z"}""").Reverse()
+            );
+    }
+
     [Fact]
     public async Task Exported_notes_are_imported_once_with_their_times_tags_and_keys()
     {
