@@ -28,7 +28,7 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
 
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
-        var request = ToolRpc.Parse(call.Payload, ModelRequest.Parser, r => r.RequestId, RpcLimits.MaxRequestBytes);
+        var request = ToolRpc.Parse(call.Payload, ModelRequest.Parser, r => r.RequestId);
         using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
         var model = host.Find(request.Model);
         using var stream = _streams.CreateStream(

@@ -220,6 +220,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
                 text = shown,
                 cut,
                 links = page.Links.Select(l => new { text = l.Text, url = l.Url }),
+                omittedLinks = page.OmittedLinks,
             }
         );
         var truncationNote =

@@ -63,6 +63,9 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         "ul",
     };
 
+    /// <summary>The number of further links, after those in <see cref="Links"/>.</summary>
+    public int OmittedLinks { get; private init; }
+
     public static ReadablePage FromHtml(string html, Uri address)
     {
         using var document = new HtmlParser().ParseDocument(html);
@@ -77,13 +80,11 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
 
         var text = new StringBuilder();
         Append(root, text, depth: 0);
-        var links = root.QuerySelectorAll("a[href]")
-            .Select(anchor => ReadLink(anchor, address))
-            .OfType<PageLink>()
-            .DistinctBy(l => l.Url)
-            .Take(MaxLinks)
-            .ToList();
-        return new ReadablePage(CollapseWhitespace(document.Title ?? ""), NormalizeLines(text.ToString()), links);
+        var links = root.QuerySelectorAll("a[href]").Select(anchor => ReadLink(anchor, address)).OfType<PageLink>().DistinctBy(l => l.Url).ToList();
+        return new ReadablePage(CollapseWhitespace(document.Title ?? ""), NormalizeLines(text.ToString()), [.. links.Take(MaxLinks)])
+        {
+            OmittedLinks = Math.Max(0, links.Count - MaxLinks),
+        };
     }
 
     private static PageLink? ReadLink(IElement anchor, Uri address)
@@ -119,7 +120,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
                 var isPreformatted = node.NodeName.Equals("PRE", StringComparison.OrdinalIgnoreCase);
                 text.Append(isPreformatted ? words.Data : string.Join(' ', words.Data.Split('\n', '\r', '\t')));
             }
-            else if (child is IElement element && !IsSkipped(element) && depth < MaxDepth)
+            else if (child is IElement element && !IsSkipped(element))
             {
                 AppendElement(element, text, depth);
             }
@@ -128,6 +129,12 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
 
     private static void AppendElement(IElement element, StringBuilder text, int depth)
     {
+        if (depth >= MaxDepth)
+        {
+            text.Append(element.HasChildNodes ? $"\n[Omitted: content that is nested more than {MaxDepth} elements deep.]\n" : "");
+            return;
+        }
+
         var lineBreak = BlockElements.Contains(element.LocalName) ? "\n" : "";
         var prefix = element.LocalName switch
         {

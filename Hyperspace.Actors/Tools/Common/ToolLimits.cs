@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Runtime.Common;
+
 namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>Limits on the resources that tools and their callers can use on this peer.</summary>
@@ -32,6 +34,9 @@ internal static class ToolLimits
 
     /// <summary>The maximum size of a result, in bytes. A result is sent in one frame of at most 4 MiB, which also carries some overhead.</summary>
     public const int MaxResultBytes = (4 * 1024 * 1024) - (64 * 1024);
+
+    /// <summary>The maximum nesting depth of the JSON that a worker receives or a tool returns. A deeper result arrives only as text.</summary>
+    public const int MaxJsonDepth = UntrustedJson.MaxDepth;
 
     /// <summary>The maximum length of a call's parameters, in characters. Parameters are validated before any payment.</summary>
     public const int MaxParametersLength = 1024 * 1024;

@@ -122,8 +122,15 @@ internal sealed partial record ToolRegistryState
         var (added, skipped) = server.AllToolsOffer is { } offer
             ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name))))
             : ([], []);
-        var remainingCapacity = ToolLimits.MaxTools - Tools.Count + events.OfType<ToolWithdrawn>().Count();
-        events.AddRange(restored.Concat(added).Take(Math.Max(0, remainingCapacity)));
+        var remainingCapacity = Math.Max(0, ToolLimits.MaxTools - Tools.Count + events.OfType<ToolWithdrawn>().Count());
+        events.AddRange(restored.Concat(added).Take(remainingCapacity));
+        blocked.AddRange(
+            from surplus in restored.Concat(added).Skip(remainingCapacity)
+            select new Refusal(
+                ErrorCodes.TooLarge,
+                $"'{surplus.Tool.Definition.Name}' is not offered, because this peer has the maximum of {ToolLimits.MaxTools} tools. Remove a tool first."
+            )
+        );
         return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
     }
 

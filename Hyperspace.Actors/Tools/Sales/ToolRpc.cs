@@ -23,24 +23,13 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// <summary>Parses the RPC requests for this peer's tools, and encodes their sales as response frames.</summary>
 internal sealed class ToolRpc(Seller seller)
 {
-    private const int MaxRequestBytes = 2 * 1024 * 1024;
     private const int MaxRequestIdLength = 128;
 
-    /// <summary>Parses an RPC request and validates its size and request id.</summary>
-    /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
-    public static TRequest Parse<TRequest>(
-        ReadOnlyMemory<byte> payload,
-        MessageParser<TRequest> parser,
-        Func<TRequest, string> requestIdOf,
-        int maxBytes = MaxRequestBytes
-    )
+    /// <summary>Parses an RPC request and validates its request id. The transport limits its size.</summary>
+    /// <exception cref="RpcException">The payload is malformed, or has an invalid request id.</exception>
+    public static TRequest Parse<TRequest>(ReadOnlyMemory<byte> payload, MessageParser<TRequest> parser, Func<TRequest, string> requestIdOf)
         where TRequest : IMessage<TRequest>
     {
-        if (payload.Length > maxBytes)
-        {
-            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {maxBytes} bytes.");
-        }
-
         var request = parser.ParsePayload(payload.Span);
 
         // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.

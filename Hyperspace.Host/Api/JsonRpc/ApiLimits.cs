@@ -41,6 +41,9 @@ internal static class ApiLimits
     /// <summary>The maximum number of slow or interrupted MCP calls whose results are retained for repeats. The oldest is evicted first.</summary>
     public const int MaxRetainedMcpResults = 1024;
 
+    /// <summary>The maximum number of tools that an MCP client pins.</summary>
+    public const int MaxPinnedTools = 256;
+
     /// <summary>The maximum size of a remote actor system's request, and of each response and notification, in bytes.</summary>
     public const int MaxRemoteMessageBytes = FrameTransport.MaxBodyBytes;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -94,5 +95,15 @@ internal static class McpCommand
                 "Show a tool from the network directly in the MCP client's tool list, in addition to the generic call_tool. "
                 + "Use the ID shown by 'hyperspace discover'. Can be repeated.",
             DefaultValueFactory = _ => [],
+            Validators =
+            {
+                result =>
+                {
+                    if (result.Tokens.Count > ApiLimits.MaxPinnedTools)
+                    {
+                        result.AddError($"{result.Tokens.Count} tools are pinned, and the limit is {ApiLimits.MaxPinnedTools}. Remove some --pin options.");
+                    }
+                },
+            },
         };
 }

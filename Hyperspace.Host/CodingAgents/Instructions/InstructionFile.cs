@@ -14,7 +14,6 @@ namespace Hyperspace.Host.CodingAgents.Instructions;
 internal sealed record InstructionFile(string FullName, string Root)
 {
     private const int MaxBytes = 1024 * 1024;
-    private const int MaxDepth = 8;
 
     private static readonly InstructionPaths[] ClientPaths = KnownClients.ProjectInstructions;
     private static readonly Regex KnownPath = new($"^(?<location>.*?/)??(?:{string.Join('|', ClientPaths.Select(paths => paths.Pattern))})$");
@@ -64,12 +63,7 @@ internal sealed record InstructionFile(string FullName, string Root)
     /// <summary>Returns the instruction files in a folder, except for dependencies, other repositories and links, which could lead to any file.</summary>
     public static IEnumerable<string> FindIn(string folder, bool isRecursive)
     {
-        var options = new EnumerationOptions
-        {
-            RecurseSubdirectories = isRecursive,
-            MaxRecursionDepth = MaxDepth,
-            AttributesToSkip = FileAttributes.ReparsePoint,
-        };
+        var options = new EnumerationOptions { RecurseSubdirectories = isRecursive, AttributesToSkip = FileAttributes.ReparsePoint };
         var files = new FileSystemEnumerable<string>(folder, (ref entry) => entry.ToFullPath(), options)
         {
             ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && KnownPath.IsMatch(entry.ToFullPath().Replace('\\', '/')),

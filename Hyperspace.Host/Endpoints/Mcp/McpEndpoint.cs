@@ -42,7 +42,6 @@ internal static class McpEndpoint
     public const string RunPath = "/mcp/run";
 
     private const string InvalidBudget = $"Invalid {BudgetHeader} header: expected an amount in USDC, such as 0.5. Nothing was run or paid.";
-    private const int MaxPinCharacters = 8192;
     private const int MaxFolderCharacters = 8192;
 
     public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
@@ -101,9 +100,7 @@ internal static class McpEndpoint
     {
         var services = context.RequestServices;
         var caller = CreateCaller(context);
-        var pinned = await services
-            .GetRequiredService<PinnedToolResolver>()
-            .ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
+        var pinned = await services.GetRequiredService<PinnedToolResolver>().ResolveAsync(context.Request.Headers[PinHeader], caller, cancellationToken);
         options.ToolCollection = [.. BuiltInTools.All.Select(tool => tool.Create(caller))];
         foreach (var tool in pinned)
         {

@@ -11,7 +11,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside) : IDisposable
 {
-    private const int MaxPins = 32;
+    private const int MaxConcurrentLookups = 32;
     private const int MaxCachedTools = 1024;
     private static readonly TimeSpan CacheDuration = TimeSpan.FromMinutes(5);
     private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedTools });
@@ -22,19 +22,22 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside
     /// <param name="cancellationToken">A token that cancels the lookup.</param>
     public async Task<IReadOnlyList<PinnedTool>> ResolveAsync(string? pins, AgentCaller caller, CancellationToken cancellationToken)
     {
-        var found = await Task.WhenAll(
-            (pins ?? "")
-                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                .Take(MaxPins)
-                .Select(async pin =>
-                {
-                    var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
-                    var tool = await ResolveAsync(id, caller.Scope.Partition, cancellationToken);
-                    await outside.Watch()(tool);
-                    return tool is null ? null : new PinnedTool(tool, approved, caller);
-                })
-        );
+        var named = (pins ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        List<PinnedTool?> found = [];
+        foreach (var chunk in named.Take(ApiLimits.MaxPinnedTools).Chunk(MaxConcurrentLookups))
+        {
+            found.AddRange(await Task.WhenAll(chunk.Select(FindAsync)));
+        }
+
         return [.. found.OfType<PinnedTool>()];
+
+        async Task<PinnedTool?> FindAsync(string pin)
+        {
+            var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
+            var tool = await ResolveAsync(id, caller.Scope.Partition, cancellationToken);
+            await outside.Watch()(tool);
+            return tool is null ? null : new PinnedTool(tool, approved, caller);
+        }
     }
 
     /// <inheritdoc/>

@@ -43,12 +43,14 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
         {
             var includePublic =
                 request.Arguments?.TryGetValue(LessonText.IncludePublic, out var value) == true && bool.TryParse(value.ToString(), out var isSet) && isSet;
-            var lessons = (await api.CallAsync(new LessonsList(request.Name, Status: "active", Limit: MaxLessons), cancellationToken)).Lessons;
+            var page = await api.CallAsync(new LessonsList(request.Name, Status: "active", Limit: MaxLessons), cancellationToken);
+            var lessons = page.Lessons;
+            var rest = page.Total > lessons.Count ? $"\nLessons that are not listed: {page.Total - lessons.Count}. Use the recall tool to search all." : "";
             var list = LessonText.FormatList(lessons.Select(lesson => LessonText.ToItem(lesson, scope: null)));
             var text =
                 lessons.Count == 0
                     ? $"No lessons have been recorded for {request.Name} yet."
-                    : $"Lessons that agents have learned about {request.Name}:\n{list}";
+                    : $"Lessons that agents have learned about {request.Name}:\n{list}{rest}";
             var strangers = await DescribePublicAsync(request.Name, includePublic, cancellationToken);
             return new GetPromptResult
             {

@@ -205,6 +205,15 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
+    public void New_server_tool_beyond_the_limit_is_reported()
+    {
+        var attach = Attach("x", "server", "t0");
+        var listed = Follow(attach, [.. Enumerable.Range(0, ToolLimits.MaxTools + 1).Select(i => $"t{i}")]);
+        var decision = PersistAndReply(ToolRegistryState.Empty, attach).Decide(listed);
+        Assert.Contains("'server.t512' is not offered", Assert.Single(decision.Skipped).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Delisted_server_tool_is_withdrawn_until_it_returns_unchanged()
     {
         var attach = Attach("x", "server", "read", "write") with { SelectedTools = ["read", "write"] };

@@ -61,6 +61,15 @@ public sealed class ToolRunnerTests : IDisposable
     }
 
     [Fact]
+    public void Page_reports_the_links_and_the_depth_that_it_leaves_out()
+    {
+        var links = string.Concat(Enumerable.Range(0, 103).Select(i => $"<a href=/{i}>Link</a>"));
+        var page = ReadablePage.FromHtml($"<main>{links}{string.Concat(Enumerable.Repeat("<div>", 300))}Deep", new Uri("http://example.org/"));
+        Assert.Equal((100, 3), (page.Links.Count, page.OmittedLinks));
+        Assert.Contains("nested more than 256 elements deep", page.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Article_is_extracted_without_navigation_or_hidden_content()
     {
         const string Sentence = "Zebras sleep standing up, and only when others of their herd are near, so that one of them can warn the rest of lions. ";

@@ -188,11 +188,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             return Failed("The diff contains no added lines. Pass the output of 'git diff'.");
         }
 
-        var supported = changed
-            .Where(file => SupportedExtensions.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0)
-            .Take(MaxFiles)
-            .ToList();
-        var texts = await Task.WhenAll(supported.Select(ReadTextAsync)).ConfigureAwait(false);
+        var supported = changed.Where(file => SupportedExtensions.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0).ToList();
+        var texts = await Task.WhenAll(supported.Take(MaxFiles).Select(ReadTextAsync)).ConfigureAwait(false);
 
         var selected = new List<ReviewedFile>();
         var selectedPaths = new List<string>();
@@ -205,8 +202,9 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             }
         }
 
-        var skipped = changed.Select(file => file.Path).Except(selectedPaths).Select(name => $"{name} ({GetSkipReason(name)})");
-        return (new FileSelection(selected, [.. skipped]), null);
+        var surplus = supported.Skip(MaxFiles).Select(file => file.Path).ToList();
+        var skipped = changed.Select(file => file.Path).Except([.. selectedPaths, .. surplus]).Select(name => $"{name} ({GetSkipReason(name)})");
+        return (new FileSelection(selected, [.. skipped, .. surplus.Select(name => $"{name} (exceeds the limit of {MaxFiles} files)")]), null);
 
         async Task<string?> ReadTextAsync(ChangedFile file)
         {

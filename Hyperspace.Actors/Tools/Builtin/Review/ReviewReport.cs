@@ -54,7 +54,8 @@ internal static class ReviewReport
 
         if (skipped.Count > 0)
         {
-            text.Append("Not reviewed: ").AppendJoin(", ", skipped.Take(MaxFindings)).Append('\n');
+            var rest = skipped.Count > MaxFindings ? $" and {skipped.Count - MaxFindings} more" : "";
+            text.Append("Not reviewed: ").AppendJoin(", ", skipped.Take(MaxFindings)).Append(rest).Append('\n');
         }
 
         var omitted = findings.Count - MaxFindings;

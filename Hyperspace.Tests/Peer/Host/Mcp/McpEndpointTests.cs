@@ -375,6 +375,15 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
+    public async Task Tool_that_is_pinned_after_40_others_is_listed()
+    {
+        var id = await _seller.OfferAsync(_tool.Url, "pinned-last", 0.01m);
+        var other = await _seller.OfferAsync(_tool.Url, "pinned-first", 0.01m);
+        await using var client = await ConnectAsync(_run, string.Join(',', Enumerable.Repeat(other, 40).Append(id)));
+        Assert.Contains(await client.ListToolsAsync(), tool => tool.Name == "pinned_last");
+    }
+
+    [Fact]
     public async Task Pinned_tool_is_exposed_separately_and_is_blocked_when_its_definition_changes()
     {
         var id = await _seller.OfferAsync(_tool.Url, "pinned-one", 0.01m);
