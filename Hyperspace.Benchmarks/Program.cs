@@ -108,6 +108,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     ServiceCommands.CreateJobs(json),
     ScriptCommand.Create("Gateway", "Measure the model gateway, and replay recorded exchanges through it.", json),
     ScriptCommand.Create("Circle", "Measure a circle's traffic, disk writes and CPU time beside an older build and Hypercore.", json),
+    ScriptCommand.Create("Lists", "Time every read method and listing command on a usual and a large peer.", json, "main.mts"),
     LargeCircleCommand.Create(json),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),
