@@ -40,6 +40,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly SessionOptions _options;
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
+    private readonly SummaryWriter _summary;
     private readonly List<(IActorRef ReplyTo, SessionCommands.LookUpIdempotencyKey Recall)> _pendingRecalls = [];
 
     // A snapshot contains the whole trace, so the next snapshot waits for as many events as the trace has steps.
@@ -58,12 +59,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private bool _syncsNextWrite;
     private byte[]? _adoptedSnapshot;
 
-    public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry)
+    public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry, JournalTables journal)
         : base(GetPersistenceId(id), Journals.Default)
     {
         _options = options;
         _time = time;
         _registry = registry;
+        _summary = new(journal, options, time);
         _snapshotSchedule = new SnapshotPolicy(options.MinEventsPerSnapshot);
 
         Recover<SnapshotOffer>(offer => _state = (SessionState)offer.Snapshot);
@@ -91,6 +93,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         Command<EraseSteps>(OnErase);
         Command<ISessionMessage>(OnMessage);
         Command<Synced>(OnSynced);
+        Command<SummaryWriter.Saved>(OnSummarySaved);
         Command<PollPayment>(OnPollPayment);
         Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(missed.Session, missed.Key), ActorRefs.Nobody));
         Command<PaymentStatus>(OnPolled);
@@ -147,6 +150,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void OnErase(EraseSteps erase)
     {
         var sender = Sender;
+        _summary.OnErased();
         _state = _state is null ? null : new TraceErasure(erase).Apply(_state);
         _commits.Defer(() =>
         {
@@ -157,7 +161,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void ConfirmErasures()
     {
-        if (_savingSnapshots == 0)
+        if (_savingSnapshots == 0 && !_summary.IsSaving)
         {
             _awaitingErasure.ForEach(sender => sender.Tell(Akka.Done.Instance));
             _awaitingErasure.Clear();
@@ -233,6 +237,10 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             case SessionCommands.Resolve resolve when state is not null:
                 Poll(resolve.SessionId, resolve.ReservationId);
                 Execute(command);
+                break;
+            case SessionCommands.Get when _summary.IsUnsaved:
+                Execute(command);
+                SaveSummaryIfDue();
                 break;
             default:
                 Execute(command);
@@ -374,7 +382,28 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         if (_commits.BeginWrite() is { } events)
             Write(events, _state!);
         else if (_isStopping && _commits.IsIdle)
+            SummarizeAndStop();
+    }
+
+    // The session's next actor could otherwise confirm an erasure while the summary is being written.
+    private void SummarizeAndStop()
+    {
+        SaveSummaryIfDue();
+        if (!_summary.IsSaving)
             HandOffWaitersAndStop();
+    }
+
+    private void SaveSummaryIfDue()
+    {
+        if (_summary.IsDue(LastSequenceNr) && _commits.IsIdle && _state is { } state && !IsAdopted && IsSettled(state))
+            _summary.Save((SessionView)CreateReply(state, new SessionCommands.Get(state.Begun.Id, From: -1)), LastSequenceNr, Self);
+    }
+
+    private void OnSummarySaved(SummaryWriter.Saved saved)
+    {
+        _summary.OnSaved(saved, Log);
+        ConfirmErasures();
+        WriteOrStop();
     }
 
     private void Write(List<ISessionEvent> events, SessionState state)
@@ -503,9 +532,11 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void PassivateIfIdle()
     {
-        if (_state is null || IsAdopted || _state.WithAccounts().All(state => state.Open.IsEmpty && !MayReceiveRefund(state)))
+        if (_state is null || IsAdopted || IsSettled(_state))
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
+
+    private bool IsSettled(SessionState session) => session.WithAccounts().All(state => state.Open.IsEmpty && !MayReceiveRefund(state));
 
     private bool MayReceiveRefund(SessionState state) =>
         state.Refundable.Values.Any(paid => _time.GetUtcNow() - state.Trace[paid.Step].StartedAt <= RefundTimeout);

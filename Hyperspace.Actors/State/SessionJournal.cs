@@ -39,6 +39,12 @@ internal static class SessionJournal
     /// <summary>Reads a session from the bytes of its snapshot.</summary>
     public static SessionState ReadSnapshot(byte[] bytes) => ToRecord(SessionSnapshotV1.Parser.ParseFrom(bytes));
 
+    /// <summary>Serializes a session's summary.</summary>
+    public static byte[] ToBytes(SessionSummary summary) => Mapper.Write(summary, new SessionSummaryV1()).ToByteArray();
+
+    /// <summary>Reads a session's summary from its bytes.</summary>
+    public static SessionSummary ReadSummary(byte[] bytes) => Mapper.Read<SessionSummary>(SessionSummaryV1.Parser.ParseFrom(bytes));
+
     private static InAccountV1 ToMessage(SessionEvents.InAccount e) =>
         new()
         {

@@ -17,6 +17,9 @@ public sealed record SessionOptions
     /// <summary>The minimum number of events between two snapshots. Long sessions take snapshots less often.</summary>
     public int MinEventsPerSnapshot { get; init; } = 250;
 
+    /// <summary>The number of events from which a session stores its summary for lists. A smaller session recovers quickly. The default is 100.</summary>
+    public int MinEventsPerSummary { get; init; } = 100;
+
     /// <summary>The initial delay between polls of the payment channel while a payment's outcome is unknown. The delay doubles after each attempt.</summary>
     public TimeSpan InitialResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
 

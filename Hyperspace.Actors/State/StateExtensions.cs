@@ -2,7 +2,9 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.State;
 
@@ -32,11 +34,12 @@ public static class StateExtensions
             .WithShardedEntities<ActorKeys.Sessions>(
                 Component.Sessions,
                 "sessions",
-                (_, registry, services) =>
+                (system, registry, services) =>
                 {
                     var time = services.GetService<TimeProvider>();
                     var sessionOptions = (options ?? new SessionOptions()) with { ProcessStartedAt = time.GetUtcNow() };
-                    return id => ActorProps.Create(() => new SessionActor(id, sessionOptions, time, registry));
+                    var journal = JournalAccess.OpenTables(system, services.GetService<PeerOptions>(), Journals.Default);
+                    return id => ActorProps.Create(() => new SessionActor(id, sessionOptions, time, registry, journal));
                 },
                 // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and
                 // replies "not found".

@@ -18,8 +18,6 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResumer resumer, IPeerDirectory directory, PeerOptions options, ActorSystem system)
     : IApiMethods
 {
-    private const int MaxScanned = 200;
-
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(request, ct))),
@@ -62,14 +60,14 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
 
     private async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(int limit, string? before, CancellationToken ct)
     {
-        // The journal does not index sessions by scope, so more are read if some may be left out.
+        var scope = actors.Scope;
         var isShared = directory.HasOtherScopes();
-        var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(limit, MaxScanned) : limit, before), ct);
-        var replies = await Task.WhenAll(
-            ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id, From: -1), null, ct, ProjectScope.Unrestricted))
-        );
-        var visible = replies.Where(session => session.Owner is { } owner ? actors.Scope.Includes(owner) : !isShared);
-        return ApiResults.MapAll(visible.Take(limit), ToListedSession);
+        var listed = await Task.Run(() => SessionList.GetNewest(options, owner => owner is { } known ? scope.Includes(known) : !isShared, limit, before), ct);
+        var summaries = await Task.WhenAll(listed.Select(async session => session.Summary ?? await AskActorAsync(session.Id)));
+        return ApiResults.MapAll(summaries, ToListedSession);
+
+        async Task<SessionSummary> AskActorAsync(SessionId id) =>
+            SessionSummary.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id, -1), null, ct, ProjectScope.Unrestricted));
     }
 
     private Task<SessionView> EndAsync(Dto.StateEnd request, CancellationToken ct)
@@ -95,17 +93,17 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
         return new Dto.GuardVerdict(verdict.Allowed, verdict.Code, verdict.Reason, verdict.Remaining.ToDecimal());
     }
 
-    private static Dto.ListedSession ToListedSession(SessionView session) =>
+    private static Dto.ListedSession ToListedSession(SessionSummary session) =>
         new(
             session.Id.Value,
             session.AgentId,
-            session.Status == SessionStatus.Active ? "active" : "ended",
+            session.EndedAt is null ? "active" : "ended",
             ApiResults.From(session.Budget),
             session.StartedAt,
             session.EndedAt,
             session.StepCount,
-            session.Trace is [.., var last] ? last.StartedAt : session.StartedAt,
-            ApiResults.From(session.Tasks!)
+            session.LastUsedAt,
+            ApiResults.From(session.Tasks)
         );
 
     /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>

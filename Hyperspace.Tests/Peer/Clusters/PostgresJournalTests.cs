@@ -39,8 +39,21 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             Assert.Equal(1_000_000UL, (await GetAsync(peer.Engine, id)).Budget.Max.MicroUnits);
         }
 
-        Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, 2));
+        Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, _ => true, 2).Select(session => session.Id));
         Assert.All(JournalAccess.Manifest.Files, journal => Assert.Null(journal.GetWriteError(peer.Engine.Options)));
+    }
+
+    [ThoroughFact]
+    public async Task Session_summaries_are_stored_and_an_older_database_gets_their_index()
+    {
+        await using var peer = await PeerAsync(new SessionOptions { MinEventsPerSummary = 1 });
+        await using var connection = PostgresConnection.Open(peer.Engine.Options.Database!.Url);
+        connection.Query("DROP INDEX hyperspace.journal_sessions", _ => true);
+
+        await PostgresSchema.EnsureCreatedAsync(connection, default);
+
+        Assert.Single(connection.Query("SELECT FROM pg_indexes WHERE indexname = 'journal_sessions'", _ => true));
+        await State.SessionListTests.CheckSummariesAsync(peer.Engine);
     }
 
     [ThoroughFact]
@@ -231,14 +244,14 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             is WriteMessagesSuccessful;
     }
 
-    private async Task<Peer> PeerAsync()
+    private async Task<Peer> PeerAsync(SessionOptions? sessions = null)
     {
         var url = await server.CreateAsync();
         LeaderElectionLease? lease = null;
         var engine = await EngineFixture.StartAsync(
             builder =>
                 builder
-                    .WithSessions()
+                    .WithSessions(sessions)
                     .WithJournalFormat(
                         "test-counted",
                         9002,

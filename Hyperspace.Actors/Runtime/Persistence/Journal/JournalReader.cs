@@ -13,8 +13,14 @@ namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 internal sealed record JournalRow(long Ordering, string PersistenceId, long SequenceNr, DateTimeOffset Time, int SerializerId, string Manifest, byte[] Payload);
 
 /// <summary>Reads all events of a journal in the order they were written. Implementations are not thread-safe.</summary>
-internal abstract class JournalReader(string events, string snapshots) : IDisposable
+/// <param name="events">The name of the event table.</param>
+/// <param name="snapshots">The name of the snapshot table.</param>
+/// <param name="sessionsHint">The SQL that selects the index of sessions, if the database takes hints.</param>
+internal abstract class JournalReader(string events, string snapshots, string sessionsHint = "") : IDisposable
 {
+    /// <summary>The condition of the index <c>journal_sessions</c>: the first event of a session, except for the session of a task without a payer.</summary>
+    public const string BeginsSession = "sequence_number = 1 AND substr(persistence_id, 1, 8) = 'session-' AND substr(persistence_id, 9, 9) <> 'ses_task_'";
+
     private const string Columns = "ordering, persistence_id, sequence_number, created, coalesce(identifier, 0), coalesce(manifest, ''), message";
 
     /// <summary>
@@ -24,25 +30,22 @@ internal abstract class JournalReader(string events, string snapshots) : IDispos
     public virtual IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue) =>
         Query($"SELECT {Columns} FROM {events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ToRow, ordering, last, limit);
 
-    /// <summary>Returns the persistence ids that start with one prefix and not with another, ordered by their first event, newest first.</summary>
-    /// <param name="prefix">The prefix of the ids.</param>
-    /// <param name="except">The prefix of the ids to leave out.</param>
-    /// <param name="limit">The maximum number of ids.</param>
-    /// <param name="before">Returns only ids that are older than this id. Nothing is older than an unknown id.</param>
-    /// <remarks>The range and the unary plus make the query use the index of ids, instead of reading every event. One letter suits every collation.</remarks>
-    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, string except, int limit, string before = "") =>
+    /// <summary>Returns the position of a persistence id's first event, or 0 if it has none.</summary>
+    public long FindFirstPosition(string persistenceId) =>
+        Query($"SELECT ordering FROM {events} WHERE persistence_id = $1 AND sequence_number = 1", row => row.GetInt64(0), persistenceId).SingleOrDefault();
+
+    /// <summary>Returns the first events of the sessions that began before a position, newest first, each with its summary if that is current.</summary>
+    public IReadOnlyList<(JournalRow First, byte[]? Summary)> ReadSessionsBefore(long ordering, int limit) =>
         Query(
-            $"SELECT persistence_id FROM {events} WHERE persistence_id > $1 AND persistence_id < $2 AND sequence_number = 1 "
-                + "AND substr(persistence_id, 1, length($3)) = $3 AND substr(persistence_id, 1, length($4)) <> $4 "
-                + $"AND ($6 = '' OR +ordering < (SELECT ordering FROM {events} WHERE persistence_id = $6 AND sequence_number = 1)) "
-                + "ORDER BY +ordering DESC LIMIT $5",
-            row => row.GetString(0),
-            prefix[..1],
-            $"{(char)(prefix[0] + 1)}",
-            prefix,
-            except,
-            limit,
-            before
+            $"""
+            SELECT {Columns}, (
+                SELECT snapshot FROM {snapshots} AS saved WHERE saved.persistence_id = '{JournalTables.SummaryPrefix}' || begun.persistence_id
+                AND saved.sequence_number = (SELECT max(later.sequence_number) FROM {events} AS later WHERE later.persistence_id = begun.persistence_id))
+            FROM {events} AS begun {sessionsHint} WHERE {BeginsSession} AND ordering < $1 ORDER BY ordering DESC LIMIT $2
+            """,
+            row => (ToRow(row), row[7] as byte[]),
+            ordering,
+            limit
         );
 
     /// <summary>Returns the event at the given position, or null if there is none.</summary>

@@ -22,6 +22,9 @@ internal sealed record OldEvents(string PersistenceId, long FirstDeletable, long
 /// <param name="emptyBytes">The SQL literal of an empty byte array.</param>
 internal abstract class JournalTables(Serialization serialization, string events, string snapshots, string emptyBytes)
 {
+    /// <summary>The prefix of the id under which the snapshot table holds a persistence id's summary.</summary>
+    public const string SummaryPrefix = "summary-";
+
     private const int MaxRowsPerWrite = 2000;
     private const int MaxRowsPerRead = 200;
 
@@ -92,7 +95,7 @@ internal abstract class JournalTables(Serialization serialization, string events
         }
     }
 
-    /// <summary>Replaces the events and snapshots of a persistence id in place. The function must keep each value's type.</summary>
+    /// <summary>Replaces the events and snapshots of a persistence id in place, and deletes its summary. The function must keep each value's type.</summary>
     public async Task RewriteAsync(string id, Func<object, object> rewrite)
     {
         await foreach (var page in ReadPagesAsync(id).ConfigureAwait(false))
@@ -104,6 +107,7 @@ internal abstract class JournalTables(Serialization serialization, string events
         var select = $"SELECT sequence_number, snapshot, manifest, serializer_id FROM {snapshots} WHERE persistence_id = $1";
         var saved = await QueryAsync(select, ReadPayload, id).ConfigureAwait(false);
         await UpdateAsync($"UPDATE {snapshots} SET snapshot = $3 WHERE persistence_id = $1 AND sequence_number = $2", saved).ConfigureAwait(false);
+        await WriteAsync(DeleteSummary(id)).ConfigureAwait(false);
 
         Task UpdateAsync(string update, List<(long SequenceNr, object Value)> rows)
         {
@@ -132,6 +136,16 @@ internal abstract class JournalTables(Serialization serialization, string events
         );
     }
 
+    /// <summary>Replaces the summary of a persistence id, which describes it up to an event. Saves nothing if that event was deleted.</summary>
+    public Task SaveSummaryAsync(string id, long sequenceNr, byte[] summary, DateTimeOffset now)
+    {
+        var insert = $"""
+            INSERT INTO {snapshots} (persistence_id, sequence_number, created, snapshot)
+            SELECT '{SummaryPrefix}' || persistence_id, sequence_number, $3, $4 FROM {events} WHERE persistence_id = $1 AND sequence_number = $2
+            """;
+        return WriteAsync(DeleteSummary(id), (insert, [id, sequenceNr, now.UtcTicks, summary]));
+    }
+
     /// <summary>
     /// Deletes a range of events that a snapshot includes. The first event of the persistence id is kept, because it is needed to list the id. The last
     /// event of the range becomes an empty tombstone, so that its sequence number is never reused.
@@ -150,11 +164,12 @@ internal abstract class JournalTables(Serialization serialization, string events
         }
     }
 
-    /// <summary>Deletes the events and snapshots of a persistence id up to a sequence number, and leaves no tombstone.</summary>
+    /// <summary>Deletes the events, snapshots and summary of a persistence id up to a sequence number, and leaves no tombstone.</summary>
     public Task DeleteEntityAsync(string id, long last) =>
         WriteAsync(
             ($"DELETE FROM {events} WHERE persistence_id = $1 AND sequence_number <= $2", [id, last]),
-            ($"DELETE FROM {snapshots} WHERE persistence_id = $1 AND sequence_number <= $2", [id, last])
+            ($"DELETE FROM {snapshots} WHERE persistence_id = $1 AND sequence_number <= $2", [id, last]),
+            DeleteSummary(id)
         );
 
     /// <summary>Returns the space of deleted rows to the file system. Returns false if another transaction prevented it.</summary>
@@ -168,6 +183,8 @@ internal abstract class JournalTables(Serialization serialization, string events
 
     /// <summary>Executes idempotent statements with the parameters $1, $2, … atomically.</summary>
     protected abstract Task WriteAsync(params (string Sql, object[] Parameters)[] statements);
+
+    private (string, object[]) DeleteSummary(string id) => ($"DELETE FROM {snapshots} WHERE persistence_id = $1", [SummaryPrefix + id]);
 
     private (long, object) ReadPayload(DbDataReader row) => (row.GetInt64(0), JournalPayload.Read(serialization, row, 1));
 }

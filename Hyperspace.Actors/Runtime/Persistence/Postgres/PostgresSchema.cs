@@ -145,6 +145,12 @@ internal static class PostgresSchema
             throw new DatabaseException(problem);
         }
 
+        // IF NOT EXISTS would lock the table at every start.
+        if (await RunAsync("SELECT to_regclass('hyperspace.journal_sessions') IS NULL") is true)
+        {
+            await RunAsync($"CREATE INDEX journal_sessions ON hyperspace.journal (ordering) WHERE {JournalReader.BeginsSession}");
+        }
+
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
 
         async Task<IConvertible?> RunAsync(string sql)

@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 {
     /// <summary>The SQL that creates the journal table.</summary>
-    public const string Schema = """
+    public const string Schema = $"""
         CREATE TABLE IF NOT EXISTS journal (
             ordering INTEGER NOT NULL PRIMARY KEY,
             created INTEGER NOT NULL,
@@ -32,6 +32,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         );
         CREATE UNIQUE INDEX IF NOT EXISTS journal_uq ON journal (persistence_id, sequence_number);
         CREATE INDEX IF NOT EXISTS journal_first ON journal (ordering, persistence_id) WHERE sequence_number = 1;
+        CREATE INDEX IF NOT EXISTS journal_sessions ON journal (ordering) WHERE {JournalReader.BeginsSession};
         """;
 
     /// <summary>The SQL that appends an event.</summary>

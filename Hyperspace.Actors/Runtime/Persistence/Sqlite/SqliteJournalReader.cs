@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 /// second even when idle. Second, it serves only one journal per configuration. Third, it fails on events written by a later version of Hyperspace. This type
 /// is not thread-safe.
 /// </summary>
-internal sealed class SqliteJournalReader(string path) : JournalReader("journal", "snapshot")
+internal sealed class SqliteJournalReader(string path) : JournalReader("journal", "snapshot", "INDEXED BY journal_sessions")
 {
     private readonly SqliteStatements _file = new(SqliteFile.OpenReadOnly(path));
 
