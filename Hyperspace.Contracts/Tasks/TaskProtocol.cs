@@ -242,6 +242,9 @@ public static class TaskCommands
 
         /// <summary>Whether to leave out the tasks that another task resumes.</summary>
         public bool OmitsReplaced { get; init; }
+
+        /// <summary>Returns only tasks that can have an answer of some task types.</summary>
+        public AnsweredTasks? Answered { get; init; }
     }
 
     /// <summary>

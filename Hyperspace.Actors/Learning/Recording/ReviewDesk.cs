@@ -39,7 +39,6 @@ public sealed record GatewayModel(PlaybookKey Playbook, string TokenId, string N
 /// <summary>Finds the runs that await a reviewer, and the results of their corrections. This type is thread-safe.</summary>
 public sealed class ReviewDesk
 {
-    private const int MaxSearchedRuns = 20_000;
     private const int MaxPrecedingRuns = 5_000;
     private const int MaxCandidates = 50;
     private const int MaxCountedRuns = 1000;
@@ -63,10 +62,7 @@ public sealed class ReviewDesk
     public async Task<(ListedRun? Run, int Waiting)> FindNextAsync(Reviewer reviewer, IReadOnlyList<string> skippedIds)
     {
         var skipped = skippedIds.Select(_runs.ToRunId).Select(RunKeys.GetLocator).ToHashSet();
-        IEnumerable<string?> taskTypes = reviewer.Scope.TaskTypes ?? Enumerable.Repeat<string?>(null, 1);
-        var runs = taskTypes.Select(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCountedRuns).Select(run => run.Locator));
-        var tasks = await _tasks.ListAsync(reviewer.Scope, MaxCountedRuns + skippedIds.Count, MaxSearchedRuns).ConfigureAwait(false);
-        var queues = runs.Append(tasks.Except(skippedIds)).Select(queue => queue.ToList()).ToList();
+        var queues = await ListQueuesAsync(reviewer.Scope, skippedIds, IsWaiting).ConfigureAwait(false);
         while (queues.SelectMany(queue => queue.Take(MaxCandidates)).ToList() is { Count: > 0 } candidates)
         {
             // In one order, colleagues who work at the same time would all rate the same runs.
@@ -82,11 +78,7 @@ public sealed class ReviewDesk
 
         return (null, 0);
 
-        bool IsWaiting(LoggedRun run) =>
-            run is { AwaitsReview: true, IsDismissed: false, Playbook.TaskType: not TaskTypes.Default }
-            && run.IsIn(reviewer.Scope)
-            && !skipped.Contains(run.Locator)
-            && IsOffered(run);
+        bool IsWaiting(LoggedRun run) => RunTags.IsUnreviewed(run) && run.IsIn(reviewer.Scope) && !skipped.Contains(run.Locator) && IsOffered(run);
     }
 
     /// <summary>Returns a run, or a completed task that has none yet. Returns null if the reviewer may not see it.</summary>
@@ -188,11 +180,48 @@ public sealed class ReviewDesk
         orderby feedback.TimeMs descending, run.IsConversation
         select (run, feedback, progress);
 
-    // A task stands for its own worker's run, and a failed task has no answer to review.
+    /// <summary>Returns the IDs of the waiting runs of each task type, and those of the waiting tasks. Once 1,000 are counted, only candidates are read.</summary>
+    private async Task<List<List<string>>> ListQueuesAsync(ProjectScope scope, IReadOnlyList<string> skippedIds, Func<LoggedRun, bool> isWaiting)
+    {
+        List<string> tasks = [];
+        List<List<string>> runs = [];
+        var pages = 0;
+        await foreach (var found in _tasks.ReadPagesAsync(scope).ConfigureAwait(false))
+        {
+            tasks.AddRange(found.Except(skippedIds));
+
+            // The runs are counted after the first page, so that a long queue of runs ends a search through tasks that were all rated.
+            if (++pages == 1)
+            {
+                runs = await ListRunsAsync(MaxCountedRuns - tasks.Count).ConfigureAwait(false);
+            }
+
+            if (tasks.Count + runs.Sum(queue => queue.Count) >= MaxCountedRuns)
+            {
+                break;
+            }
+        }
+
+        // A later page can have a plan whose steps stand for one of the runs.
+        return [.. pages == 1 ? runs : await ListRunsAsync(MaxCountedRuns - tasks.Count).ConfigureAwait(false), tasks];
+
+        async Task<List<List<string>>> ListRunsAsync(int uncounted)
+        {
+            List<List<string>> queues = [];
+            foreach (var taskType in scope.TaskTypes ?? Enumerable.Repeat<string?>(null, 1))
+            {
+                var tagged = await _runs.ListTaggedAsync(RunTag.OfUnreviewed(taskType)).ConfigureAwait(false);
+                queues.Add([.. tagged.Where(isWaiting).Take(Math.Max(uncounted, MaxCandidates)).Select(run => run.Locator)]);
+                uncounted -= queues[^1].Count;
+            }
+
+            return queues;
+        }
+    }
+
+    // A failed task has no answer to review.
     private bool IsOffered(LoggedRun run) =>
-        run.IsConversation
-            ? run.Reading != Reading.Paired
-            : _store.FindContent(run.Number) is { } content and not { TaskId.Length: > 0, Run.Output: "" } && !_tasks.IsReviewedBySteps(content);
+        run.IsConversation || (_store.FindContent(run.Number) is { } content and not { TaskId.Length: > 0, Run.Output: "" } && !_tasks.IsReviewedBySteps(content));
 
     private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
         (run.Reading, read) switch

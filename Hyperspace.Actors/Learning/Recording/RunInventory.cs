@@ -49,10 +49,8 @@ public sealed record ListedRun(
 /// <summary>Finds any run, whether this peer recorded it or received its copy. This type is thread-safe.</summary>
 public sealed class RunInventory
 {
-    private const int PageSize = 500;
-
-    // A rare lesson must not cause the whole store to be parsed.
-    private const int MaxSearchedForLesson = 20_000;
+    private const int FirstPageSize = 32;
+    private const int MaxPageSize = 512;
 
     private readonly string _self;
     private readonly IRunStore _store;
@@ -70,14 +68,7 @@ public sealed class RunInventory
     }
 
     /// <summary>Returns the verdict of a run: "disputed" if its reviewers disagree, and otherwise "accepted", "failed" or "unrated" by its reward.</summary>
-    public static string DescribeVerdict(double? reward, bool isDisputed = false) =>
-        Verdict.Accepts(reward) switch
-        {
-            _ when isDisputed => "disputed",
-            true => "accepted",
-            false => "failed",
-            null => "unrated",
-        };
+    public static string DescribeVerdict(double? reward, bool isDisputed = false) => Verdict.Describe(reward, isDisputed);
 
     /// <summary>Returns a run by its ID, its task's ID, or the hash with which a lesson cites it. Returns null if the reader may not see it.</summary>
     public async Task<ListedRun?> FindAsync(string id, RunReader reader)
@@ -91,28 +82,34 @@ public sealed class RunInventory
     public async Task<List<ListedRun>> ListAsync(RunFilter filter, RunReader reader, int offset, int limit)
     {
         await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        var own = ListOwn(filter.TaskType)
-            .Where(run => (reader.IsReviewer || !run.IsConversation) && IsVisible(run.Playbook.TaskType, run.Playbook.Audience))
-            .Where(run => filter.Verdict is null || filter.Verdict == DescribeVerdict(run.Reward, run.IsDisputed))
-            .Where(HasLesson)
-            .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
-            .Where(run => filter.Lesson is null || reader.SeesLessons(run))
-            .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)));
-        var trusted = own.Take(offset + limit)
-            .Concat(ListCopies(copy => IsTrusted(copy, reader.Scope)).Take(offset + limit))
-            .OrderByDescending(row => row.TimeMs);
+        var received = await ListCandidatesAsync(filter).ConfigureAwait(false);
+        var counted = filter.Numbers.OrderDescending().Select(_store.Find).OfType<LoggedRun>();
+        var own = SelectOwn(received.Where(HasLesson))
+            .UnionBy(SelectOwn(counted), run => run.Number)
+            .OrderByDescending(run => run.Number)
+            .Take(offset + limit)
+            .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)))
+            .ToList();
+
+        // If this peer's runs fill the page, no older copy can be on it.
+        var sinceMs = own.Count < offset + limit ? 0 : own.Min(row => row.TimeMs);
+        var trusted = own.Concat(ListCopies(copy => IsTrusted(copy, reader.Scope)).Take(offset + limit)).OrderByDescending(row => row.TimeMs);
         var rows = trusted.Concat(filter.IncludesPublic ? ListCopies(IsFromStranger) : []);
         return [.. rows.Skip(offset).Take(limit).Select(row => row.Read()).OfType<ListedRun>()];
 
         bool IsVisible(string taskType, Audience audience) => reader.Scope.Includes(audience) && reader.Scope.Allows(taskType);
 
-        bool HasLesson(LoggedRun run, int index) =>
-            filter.Lesson is null
-            || filter.Numbers.Contains(run.Number)
-            || (index < MaxSearchedForLesson && _store.FindContent(run.Number)?.Lessons.Contains(filter.Lesson) == true);
+        bool HasLesson(LoggedRun run) => filter.Lesson is null || _store.FindContent(run.Number)?.Lessons.Contains(filter.Lesson) == true;
+
+        IEnumerable<LoggedRun> SelectOwn(IEnumerable<LoggedRun> runs) =>
+            runs.Where(run => (reader.IsReviewer || !run.IsConversation) && IsVisible(run.Playbook.TaskType, run.Playbook.Audience))
+                .Where(run => (filter.TaskType is null || filter.TaskType == run.Playbook.TaskType) && (filter.Verdict is null || filter.Verdict == run.VerdictName))
+                .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
+                .Where(run => filter.Lesson is null || reader.SeesLessons(run))
+                .Take(offset + limit);
 
         IEnumerable<Row> ListCopies(Func<CopyHeader, bool> isIncluded) =>
-            from copy in filter.Lesson is null ? _copies.List(filter.TaskType) : []
+            from copy in filter.Lesson is null ? _copies.List(filter.TaskType, filter.Verdict, sinceMs) : []
             where isIncluded(copy) && IsVisible(copy.TaskType, copy.Audience) && HasVerdict(copy, filter.Verdict)
             select new Row(copy.TimeMs, () => ShowCopy(copy.Id, reader));
 
@@ -269,16 +266,33 @@ public sealed class RunInventory
         return new(content.Id, _self, audience, new(text.RecordedMs, (uint)run.Number), text) { Task = TaskOwner.Find(content) };
     }
 
-    internal IEnumerable<LoggedRun> ListOwn(string? taskType)
+    /// <summary>Returns the runs that a tag covers, newest first. They are read as they are enumerated.</summary>
+    internal async Task<IEnumerable<LoggedRun>> ListTaggedAsync(RunTag tag)
     {
-        for (var page = _store.ListBefore(long.MaxValue, taskType, PageSize); page.Count > 0; page = _store.ListBefore(page[^1].Number, taskType, PageSize))
+        await _store.Tags.CompleteAsync().ConfigureAwait(false);
+        return ReadPages((before, limit) => _store.Tags.ListBefore(before, tag, limit));
+    }
+
+    private static IEnumerable<LoggedRun> ReadPages(Func<long, int, List<LoggedRun>> readBefore)
+    {
+        var before = long.MaxValue;
+        for (var size = FirstPageSize; readBefore(before, size) is [.., var last] page; size = Math.Min(2 * size, MaxPageSize))
         {
+            before = last.Number;
             foreach (var run in page)
             {
                 yield return run;
             }
         }
     }
+
+    private Task<IEnumerable<LoggedRun>> ListCandidatesAsync(RunFilter filter) =>
+        filter switch
+        {
+            { Lesson: { } lesson } => ListTaggedAsync(RunTag.OfLesson(lesson)),
+            { Verdict: { } verdict } => ListTaggedAsync(RunTag.OfVerdict(verdict, filter.TaskType)),
+            _ => Task.FromResult(ReadPages((before, limit) => _store.ListBefore(before, filter.TaskType, limit))),
+        };
 
     /// <summary>Returns a run that this peer recorded, or null if it has none in the scope. A review link opens every tenant's tasks.</summary>
     internal async Task<LoggedRun?> FindOwnAsync(string runId, ProjectScope scope, bool isLink = false)

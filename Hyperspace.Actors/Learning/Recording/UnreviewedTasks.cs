@@ -20,45 +20,39 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, PlanS
     // The list of tasks does not show which ones returned nothing, and each look at a task reads its journal.
     private readonly ConcurrentDictionary<string, bool> _unanswered = [];
 
-    /// <summary>Returns the IDs of a scope's tasks and steps, newest task first.</summary>
-    /// <param name="scope">The reviewer's scope.</param>
-    /// <param name="limit">The number of IDs after which the search ends.</param>
-    /// <param name="maxSearched">The number of the latest tasks that are searched.</param>
+    /// <summary>Returns the IDs of a scope's tasks and steps, newest task first. There is at least one page, and a page can be empty.</summary>
     /// <exception cref="IOException">The list of tasks is unavailable.</exception>
-    public async Task<List<string>> ListAsync(ProjectScope scope, int limit, int maxSearched)
+    public async IAsyncEnumerable<List<string>> ReadPagesAsync(ProjectScope scope)
     {
-        var recorded = new Lazy<HashSet<string>>(() => [.. store.ListRecordedTasks(2 * maxSearched)]);
         var oldest = services.Time.GetUtcNow() - store.Lifetime;
-        List<string> found = [];
+        var filter = new AnsweredTasks(scope.TaskTypes);
         TaskId? before = null;
-        for (var searched = 0; searched < maxSearched && found.Count < limit; searched += PageSize)
+        do
         {
-            var listed = await tasks.ListAsync(scope, before, PageSize).ConfigureAwait(false);
+            var listed = await tasks.ListAsync(scope, before, PageSize, filter).ConfigureAwait(false);
             var page = listed.Value?.Tasks ?? throw new IOException(listed.Refusal!.Message);
-            foreach (var task in page.Where(task => task.EndedAt > oldest).TakeWhile(_ => found.Count < limit))
+            before = page.Count < PageSize ? null : page[^1].Id;
+            List<Work> found = [];
+            foreach (var task in page.Where(task => task.EndedAt > oldest))
             {
-                var steps = await plans.ListAsync(task).ConfigureAwait(false);
-                found.AddRange(ListWork(task, steps).Where(IsWaiting).Select(work => work.Id));
+                found.AddRange(ListWork(task, await plans.ListAsync(task).ConfigureAwait(false)).Where(IsWaiting));
+
+                // Each plan is read from its journal, so a page ends when it has enough steps.
+                if (found.Count >= PageSize)
+                {
+                    before = task.Id;
+                    break;
+                }
             }
 
-            if (page.Count < PageSize)
-            {
-                break;
-            }
+            var recorded = store.SelectRecordedWork(found.Select(work => work.StoredAs)).ToHashSet();
+            yield return [.. found.Where(work => !recorded.Contains(work.StoredAs)).Select(work => work.Id)];
+        } while (before is not null);
 
-            before = page[^1].Id;
-        }
-
-        return found;
-
-        bool IsWaiting(Work work) =>
-            work.TaskType is { } taskType and not TaskTypes.Default
-            && scope.Allows(taskType)
-            && !recorded.Value.Contains(work.StoredAs)
-            && !_unanswered.ContainsKey(work.Id);
+        bool IsWaiting(Work work) => work.TaskType is { } taskType and not TaskTypes.Default && scope.Allows(taskType) && !_unanswered.ContainsKey(work.Id);
     }
 
-    /// <summary>Returns whether a run records a whole plan that is reviewed by its steps. Call <see cref="ListAsync"/> first.</summary>
+    /// <summary>Returns whether a run records a whole plan that is reviewed by its steps. Call <see cref="ReadPagesAsync"/> first.</summary>
     public bool IsReviewedBySteps(RunContent run) => run is { TaskId.Length: > 0, StepId: "" } && plans.IsListed(run.TaskId);
 
     /// <summary>Returns the ID of a task's or step's run, or else the given ID and whether that names work without a run.</summary>

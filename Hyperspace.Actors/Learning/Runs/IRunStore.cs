@@ -78,8 +78,14 @@ internal interface IRunStore
     /// <summary>Returns the ID of a task's or a step's run, or null. An erased or expired run keeps its ID, so that it is not recorded again.</summary>
     string? FindTaskRun(string taskId, string? stepId);
 
-    /// <summary>Returns the tasks and steps that have a run, newest first, each as <c>TASK_ID</c> or <c>TASK_ID/STEP_ID</c>.</summary>
-    List<string> ListRecordedTasks(int limit);
+    /// <summary>The index of the runs by lesson, verdict and review.</summary>
+    RunTags Tags { get; }
+
+    /// <summary>Returns the run with a number, or null.</summary>
+    LoggedRun? Find(long number);
+
+    /// <summary>Returns those of the tasks and steps that have a run. Each is written as <c>TASK_ID</c> or <c>TASK_ID/STEP_ID</c>.</summary>
+    List<string> SelectRecordedWork(IEnumerable<string> work);
 
     /// <summary>Returns a run's ID and text, or null if the run is gone.</summary>
     RunContent? FindContent(long number);

@@ -21,6 +21,16 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     /// <summary>Returns whether a reward accepts its run, or null if it decides nothing. Lists, examples, lessons and counts all use this rule.</summary>
     public static bool? Accepts(double? reward) => reward is { } value && Math.Abs(value - NeutralReward) > 1e-9 ? value > NeutralReward : null;
 
+    /// <summary>The verdict as a list names it: "disputed" if the reviewers disagree, and otherwise "accepted", "failed" or "unrated" by the reward.</summary>
+    public static string Describe(double? reward, bool isDisputed) =>
+        Accepts(reward) switch
+        {
+            _ when isDisputed => "disputed",
+            true => "accepted",
+            false => "failed",
+            null => "unrated",
+        };
+
     /// <summary>Returns the mean reward of the raters who decide, or null without feedback. Reviewers overrule end users.</summary>
     public static double? GetReward(IReadOnlyList<Feedback> feedback)
     {
@@ -149,6 +159,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>Whether one reviewer accepted the run and another failed it. The mean reward still decides what the run teaches.</summary>
     public bool IsDisputed => HasReview(isAccepted: true) && HasReview(isAccepted: false);
+
+    /// <inheritdoc cref="Runs.Verdict.Describe"/>
+    public string VerdictName => Runs.Verdict.Describe(Reward, IsDisputed);
 
     /// <summary>Whether no reviewer has rated the run since it was recorded.</summary>
     public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 });

@@ -58,17 +58,21 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
         CREATE INDEX IF NOT EXISTS runs_by_reading ON runs (task_type, audience, is_reflected, rated_ms) WHERE rated_ms > 0;
         CREATE TABLE IF NOT EXISTS reflections (
             task_type TEXT, audience TEXT, skipped INTEGER NOT NULL, bytes BLOB, PRIMARY KEY (task_type, audience)) WITHOUT ROWID;
+        CREATE INDEX IF NOT EXISTS runs_by_task_type ON runs (task_type, number);
+        CREATE TABLE IF NOT EXISTS run_tags (tag INTEGER NOT NULL, first_run INTEGER NOT NULL, PRIMARY KEY (tag, first_run)) WITHOUT ROWID;
         """;
 
     // These tables may be lost. A copy without an audience is public, and has its bytes in envelopes. The goal of a retraction (pool 4) or a
     // verdict (pool 5) is its run's ID.
-    private const string Caches = """
+    private const string Caches = $"""
         PRAGMA temp_store = MEMORY;
         CREATE TABLE IF NOT EXISTS copies (
             id BLOB PRIMARY KEY, task_type TEXT NOT NULL, author TEXT NOT NULL, audience TEXT, goal BLOB NOT NULL, shape BLOB NOT NULL,
             reward REAL NOT NULL, wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL, pool INTEGER NOT NULL, size INTEGER NOT NULL, place INTEGER,
             is_stranger INTEGER NOT NULL);
         CREATE INDEX IF NOT EXISTS copies_by_task_type ON copies (task_type, wall_ms);
+        CREATE INDEX IF NOT EXISTS copies_by_time ON copies (wall_ms, counter);
+        CREATE INDEX IF NOT EXISTS unaccepted_copies ON copies (wall_ms, counter) WHERE {IsUnaccepted};
         CREATE INDEX IF NOT EXISTS copies_of_strangers ON copies (place) WHERE is_stranger;
         CREATE INDEX IF NOT EXISTS retracted_copies ON copies (goal, author) WHERE pool = 4;
         CREATE INDEX IF NOT EXISTS judged_copies ON copies (goal, author) WHERE pool = 5;
@@ -79,6 +83,9 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
             lessons TEXT NOT NULL, examples TEXT NOT NULL, held_out INTEGER NOT NULL, share REAL NOT NULL, run TEXT);
         CREATE INDEX IF NOT EXISTS contexts_by_session ON contexts (session) WHERE session IS NOT NULL;
         """;
+
+    /// <summary>The condition of the index of copies that failed or are unrated, in SQL. It allows for the rounding of a mean.</summary>
+    public const string IsUnaccepted = "reward < 0.500001";
 
     /// <summary>The disk space of a copy's rows, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
     public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 640";
@@ -127,6 +134,9 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
         }
 
         file.Execute("DELETE FROM agents WHERE hash NOT IN (SELECT hash FROM run_agents)");
+
+        // The next list rebuilds the tags, of which some may be lost.
+        file.Execute("DELETE FROM run_tags");
         transaction.Commit();
         file.Connection.Execute("VACUUM");
         return (int)(long)file.Scalar("SELECT count(*) FROM runs")!;

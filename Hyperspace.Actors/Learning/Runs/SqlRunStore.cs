@@ -7,16 +7,15 @@ using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
+using static Hyperspace.Actors.Learning.Runs.RunRows;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>Stores runs in SQL tables. No operation on one run reads other conversations, so its cost does not grow with the store.</summary>
 internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples, TimeProvider time) : IRunStore
 {
-    private const string Columns =
-        "number, locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, feedback, rated_ms, is_reflected";
-
     private const string OfPlaybook = "task_type = $0 AND audience = $1";
+    private const int KeysPerQuery = 50;
     private const int MaxRecountedTurns = 64;
     private const int RunsComparedForCrashes = 2000;
     private const int DeletionsPerQuery = 10_000;
@@ -28,6 +27,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     private const int RowBytes = 800;
 
     private readonly SemaphoreSlim _deleting = new(1);
+
+    public RunTags Tags { get; } = new(database);
 
     /// <inheritdoc cref="RunLogLimits.MaxBytes"/>
     public long MaxBytes { get; init; } = RunLogLimits.MaxBytes;
@@ -63,6 +64,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
 
                 run = feedback.Count == 0 ? run : SetFeedback(file, run, feedback);
                 run = added.HasCrashed && run is { Share: > 0, Feedback: [] } ? CountCrash(file, run) : run;
+                RunTags.Add(file, run, added.Content.Lessons);
+                RunTags.MarkCompleteIfFirst(file, run);
                 return [new RunRated(run, null) { ExampleId = run.IsConversation ? null : added.Content.Id }];
             })
             .ConfigureAwait(false);
@@ -93,11 +96,17 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
 
     public LoggedRun? Find(string locator) => database.Read(file => Find(file, locator));
 
+    public LoggedRun? Find(long number) => database.Read(file => Select(file, "number = $0", number)).FirstOrDefault();
+
     public string? FindTaskRun(string taskId, string? stepId) =>
         database.Read(file => file.Scalar("SELECT run_id FROM task_runs WHERE work = $0", GetWork(taskId, stepId))) as string;
 
-    public List<string> ListRecordedTasks(int limit) =>
-        database.Read(file => file.Query("SELECT work FROM task_runs ORDER BY time_ms DESC LIMIT $0", row => row.GetString(0), limit));
+    public List<string> SelectRecordedWork(IEnumerable<string> work)
+    {
+        var query = $"SELECT work FROM task_runs WHERE work IN ({string.Join(", ", Enumerable.Range(0, KeysPerQuery).Select(index => $"${index}"))})";
+        var chunks = work.Chunk(KeysPerQuery).Select(chunk => chunk.Concat(Enumerable.Repeat("", KeysPerQuery - chunk.Length)).ToArray<object?>());
+        return database.Read(file => chunks.SelectMany(keys => file.Query(query, row => row.GetString(0), keys)).ToList());
+    }
 
     public RunContent? FindContent(long number)
     {
@@ -112,8 +121,11 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         }
     }
 
-    public List<LoggedRun> ListBefore(long number, string? taskType, int limit) =>
-        database.Read(file => Select(file, "number < $0 AND (task_type = $1 OR $1 IS NULL) ORDER BY number DESC LIMIT $2", number, taskType, limit));
+    public List<LoggedRun> ListBefore(long number, string? taskType, int limit)
+    {
+        var ofType = taskType is null ? "CAST($1 AS TEXT) IS NULL" : "task_type = $1";
+        return database.Read(file => Select(file, $"number < $0 AND {ofType} ORDER BY number DESC LIMIT $2", number, taskType, limit));
+    }
 
     public List<LoggedRun> ListRated(PlaybookKey playbook, string? model, Reading reading, int limit)
     {
@@ -128,19 +140,10 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         return database.Read(file => Select(file, preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
     }
 
-    public List<PlaybookKey> ListPlaybooks(string? taskType = null)
-    {
-        var condition = taskType is null ? "CAST($0 AS TEXT) IS NULL" : "task_type = $0";
-        var query = $"SELECT DISTINCT task_type, audience FROM runs INDEXED BY rated_runs WHERE rated_ms > 0 AND {condition}";
-        return database.Read(file => file.Query(query, ToPlaybook, [taskType]));
-    }
+    public List<PlaybookKey> ListPlaybooks(string? taskType = null) => database.Read(file => RunRows.ListPlaybooks(file, "rated_runs", "rated_ms > 0", taskType));
 
-    public List<PlaybookKey> ListTaskTypes(bool includesConversations)
-    {
-        const string Query = "SELECT DISTINCT task_type, audience, model FROM runs INDEXED BY run_kinds";
-        var kinds = database.Read(file => file.Query(Query, row => (Playbook: ToPlaybook(row), IsConversation: !row.IsDBNull(2))));
-        return [.. kinds.Where(kind => includesConversations || !kind.IsConversation).Select(kind => kind.Playbook)];
-    }
+    public List<PlaybookKey> ListTaskTypes(bool includesConversations) =>
+        database.Read(file => RunRows.ListPlaybooks(file, "run_kinds", "true", null).FindAll(key => includesConversations || HasExamples(file, key)));
 
     public List<(LoggedRun Run, FailureEvidence Evidence)> ListFailures(string taskType, long maxNumber, int limit)
     {
@@ -350,12 +353,12 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         return Delete(file, run);
     }
 
+    private static bool HasExamples(ISqlSession file, PlaybookKey key) =>
+        file.Scalar($"SELECT 1 FROM runs INDEXED BY run_kinds WHERE {OfPlaybook} AND model IS NULL LIMIT 1", key.TaskType, key.Audience.Value) is not null;
+
     private static string GetWork(string taskId, string? stepId) => string.IsNullOrEmpty(stepId) ? taskId : $"{taskId}/{stepId}";
 
     private static LoggedRun? Find(ISqlSession file, string locator) => Select(file, "locator = $0", Convert.FromHexString(locator)).FirstOrDefault();
-
-    private static List<LoggedRun> Select(ISqlSession file, string condition, params ReadOnlySpan<object?> values) =>
-        file.Query($"SELECT {Columns} FROM runs WHERE {condition}", ToRun, values);
 
     /// <summary>Returns the run's number, or null if the run is known or erased, or was deleted and still has a copy.</summary>
     private static long? Insert(ISqlSession file, NewRun added)
@@ -456,6 +459,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute("UPDATE runs SET feedback = $1 WHERE number = $0", run.Number, new FeedbackList { Items = { feedback } }.ToByteArray());
         Count(file, before, times: -1);
         Count(file, run, times: 1);
+        RunTags.Update(file, run);
         return run;
     }
 
@@ -513,6 +517,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute("DELETE FROM runs WHERE number = $0", run.Number);
         file.Execute("DELETE FROM contents WHERE number = $0", run.Number);
         file.Execute("DELETE FROM failures WHERE number = $0", run.Number);
+        RunTags.Remove(file, run);
         if (file.Scalar("DELETE FROM run_agents WHERE number = $0 RETURNING hash", run.Number) is string agent)
         {
             file.Execute("DELETE FROM agents WHERE hash = $0 AND NOT EXISTS (SELECT 1 FROM run_agents WHERE hash = $0)", agent);
@@ -605,8 +610,6 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             _ => run.IsFaulted ? Reading.Failure : Reading.Acceptance,
         };
 
-    private static PlaybookKey ToPlaybook(DbDataReader row) => new(row.GetString(0), new Audience(row.GetString(1)));
-
     private static HoldoutCount ToCount(DbDataReader row) =>
         new()
         {
@@ -620,25 +623,6 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         };
 
     private static double GetAccepted(DbDataReader row) => Math.Min(Math.Round(row.GetDouble(5), 6), row.GetInt64(4));
-
-    private static LoggedRun ToRun(DbDataReader row) =>
-        new(
-            Convert.ToHexStringLower(row.GetFieldValue<byte[]>(1)),
-            new PlaybookKey(row.GetString(2), new Audience(row.GetString(3))),
-            DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(4))
-        )
-        {
-            Number = row.GetInt64(0),
-            Model = row[5] as string,
-            TokenId = row[6] as string,
-            Source = row.GetInt64(7),
-            HasOutsideText = row.GetInt64(8) != 0,
-            Share = row.GetDouble(9),
-            IsHeldOut = row.GetInt64(10) != 0,
-            Feedback = row[11] is byte[] feedback ? FeedbackList.Parser.ParseFrom(feedback).Items : [],
-            RatedMs = row.GetInt64(12),
-            Reading = (Reading)row.GetInt64(13),
-        };
 
     private RunRated ToChange(string id, PendingErasure pending)
     {
@@ -753,6 +737,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute(Update, run.Number, new FeedbackList { Items = { feedback } }.ToByteArray(), run.RatedMs, (int)run.Reading);
         Count(file, before, times: -1);
         Count(file, run, times: 1);
+        RunTags.Update(file, run);
         return run;
     }
 
@@ -776,5 +761,6 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute($"DELETE FROM playbooks AS old WHERE time_ms < (SELECT max(time_ms) FROM playbooks AS later WHERE {Same} AND time_ms < $0)", cutoff);
         file.Execute("DELETE FROM erasures WHERE time_ms < $0", cutoff);
         file.Execute("DELETE FROM task_runs WHERE time_ms < $0", cutoff);
+        RunTags.Expire(file);
     }
 }

@@ -25,6 +25,8 @@ internal sealed class RunCopies : IDisposable
     /// <summary>The envelope types of runs and of their corrections.</summary>
     public static readonly string[] Types = [EnvelopeTypes.Trajectory, EnvelopeTypes.RunVerdict];
 
+    private const int FirstPageSize = 64;
+
     // The values of RunPool as literals, which match the partial indexes.
     private const string IsRun = "pool < 4";
     private const string IsRetraction = "pool = 4";
@@ -95,18 +97,35 @@ internal sealed class RunCopies : IDisposable
         });
 
     /// <summary>Returns other peers' copies of one task type or of all, newest first. They are read as the result is enumerated.</summary>
-    public IEnumerable<CopyHeader> List(string? taskType)
+    /// <param name="taskType">The task type, or null for all.</param>
+    /// <param name="verdict">Leaves out most copies that cannot have this verdict. Null leaves out none.</param>
+    /// <param name="sinceMs">The time of the oldest copy, in Unix milliseconds.</param>
+    public IEnumerable<CopyHeader> List(string? taskType, string? verdict = null, long sinceMs = 0)
     {
-        const int PageSize = 4_096;
+        var source = verdict switch
+        {
+            "disputed" => "(SELECT DISTINCT goal AS judged FROM copies WHERE pool = 5) CROSS JOIN copies ON id = judged",
+            "failed" or "unrated" => $"(SELECT * FROM copies INDEXED BY unaccepted_copies WHERE {RunFile.IsUnaccepted})",
+            _ => "copies",
+        };
         var query = $"""
-            SELECT id, task_type, author, coalesce(audience, ''), reward, wall_ms, pool = {(int)RunPool.Outlines} FROM copies
-            WHERE {(taskType is null ? "$0 IS NULL" : "task_type = $0")} AND author <> $1 AND {IsRun}
-            ORDER BY wall_ms DESC, counter DESC LIMIT {PageSize} OFFSET $2
+            SELECT id, task_type, author, coalesce(audience, ''), reward, wall_ms, pool = {(int)RunPool.Outlines} FROM {source}
+            WHERE {(taskType is null ? "$0 IS NULL" : "task_type = $0")} AND author <> $1 AND {IsRun} AND wall_ms >= $4
+            ORDER BY wall_ms DESC, counter DESC LIMIT $3 OFFSET $2
             """;
-        var pages = Enumerable
-            .InfiniteSequence(0, PageSize)
-            .Select(offset => _file.Database.Read(file => file.Query(query, ToHeader, taskType, _self, offset)));
-        return pages.TakeWhile(page => page.Count > 0).SelectMany(page => page);
+        for (var offset = 0; ; offset += offset + FirstPageSize)
+        {
+            var page = _file.Database.Read(file => file.Query(query, ToHeader, taskType, _self, offset, offset + FirstPageSize, sinceMs));
+            foreach (var copy in page)
+            {
+                yield return copy;
+            }
+
+            if (page.Count < offset + FirstPageSize)
+            {
+                yield break;
+            }
+        }
 
         static CopyHeader ToHeader(SqliteDataReader row) =>
             new(ToId(row), row.GetString(1), row.GetString(2), new(row.GetString(3)), row.GetDouble(4), row.GetInt64(5), row.GetBoolean(6));

@@ -15,7 +15,11 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
 
     private const int PageRows = 200;
 
-    private const string Schema = """
+    private const string Columns = "id, position, status, type, session, started, ended, owner, tenant, tree, steps";
+    private const string IsPlan = "steps > 1";
+    private const string IsTyped = $"type <> '{TaskTypes.Default}'";
+
+    private const string Schema = $"""
         PRAGMA cache_size = -512;
         PRAGMA wal_autocheckpoint = 128;
         CREATE TABLE IF NOT EXISTS tasks (
@@ -25,6 +29,9 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
         CREATE INDEX IF NOT EXISTS tasks_by_status ON tasks (status, position);
         CREATE INDEX IF NOT EXISTS tasks_by_payer ON tasks (payer, position);
         CREATE INDEX IF NOT EXISTS tasks_by_tree ON tasks (tree);
+        CREATE INDEX IF NOT EXISTS tasks_by_type ON tasks (type, position) WHERE {IsTyped};
+        CREATE INDEX IF NOT EXISTS typed_tasks ON tasks (position) WHERE {IsTyped};
+        CREATE INDEX IF NOT EXISTS plans ON tasks (position) WHERE {IsPlan};
         """;
 
     private readonly SqliteDatabase _database = new(Path.Combine(directory, FileName), Schema) { IsSynced = true, CreateMirror = share };
@@ -80,39 +87,73 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
             ? _database.Read(file => file.Query("SELECT id, steps FROM tasks WHERE tree = $0", row => (new TaskId(row.GetString(0)), row.GetInt32(1)), tree))
             : [];
 
-    /// <summary>Reads the rows before a position that have a request's status and session, newest first, as they are enumerated.</summary>
+    /// <summary>Reads the rows before a position that may match a request, newest first, as they are enumerated.</summary>
     public IEnumerable<TaskRow> Read(TaskCommands.List list, long before)
     {
         var status = list.Status is null ? "$1 IS NULL" : "status = $1";
         var payer = list.SessionId is null ? "$2 IS NULL" : "payer = $2";
         var prefix = list.IdPrefix.Length == 0 ? "$3 = ''" : "id BETWEEN $3 AND $3 || '~'";
-        var filter = $"position < $0 AND {status} AND {payer} AND {prefix} ORDER BY position DESC LIMIT {PageRows}";
-        while (Query(filter, before, (int?)list.Status, list.SessionId?.GetLeaf().Value, list.IdPrefix) is [.., var last] page)
+        IEnumerable<IEnumerable<TaskRow>> sources = list.Answered switch
         {
-            before = last.Position;
-            foreach (var row in page)
+            null => [ReadPages("$4 IS NULL")],
+            { Types: null } => [ReadPages($"$4 IS NULL AND {IsPlan}"), ReadPages($"$4 IS NULL AND {IsTyped} AND NOT {IsPlan}")],
+            { Types: var types } => [ReadPages($"$4 IS NULL AND {IsPlan}"), .. types.Distinct().Select(ReadType)],
+        };
+        return sources.Aggregate(MergeNewestFirst);
+
+        IEnumerable<TaskRow> ReadType(string type) => ReadPages($"type = $4 AND {IsTyped} AND NOT {IsPlan}", type);
+
+        IEnumerable<TaskRow> ReadPages(string kind, string? type = null)
+        {
+            var filter = $"position < $0 AND {status} AND {payer} AND {prefix} AND {kind} ORDER BY position DESC LIMIT {PageRows}";
+            var position = before;
+            while (Query(filter, position, (int?)list.Status, list.SessionId?.GetLeaf().Value, list.IdPrefix, type) is [.., var last] page)
             {
-                yield return row;
+                position = last.Position;
+                foreach (var row in page)
+                {
+                    yield return row;
+                }
             }
         }
     }
 
     public void Dispose() => _database.Dispose();
 
+    private static IEnumerable<TaskRow> MergeNewestFirst(IEnumerable<TaskRow> first, IEnumerable<TaskRow> second)
+    {
+        using var other = second.GetEnumerator();
+        var hasOther = other.MoveNext();
+        foreach (var row in first)
+        {
+            for (; hasOther && other.Current.Position > row.Position; hasOther = other.MoveNext())
+            {
+                yield return other.Current;
+            }
+
+            yield return row;
+        }
+
+        for (; hasOther; hasOther = other.MoveNext())
+        {
+            yield return other.Current;
+        }
+    }
+
     private static TaskRow ToRow(SqliteDataReader row)
     {
-        var session = SessionId.FromNullable(row["session"] as string);
-        var task = new TaskEntry(new((string)row["id"]), (WorkStatus)(long)row["status"], row["type"] as string, session, GetTime("started"), GetTime("ended"))
+        var session = SessionId.FromNullable(row[4] as string);
+        var task = new TaskEntry(new(row.GetString(0)), (WorkStatus)row.GetInt32(2), row[3] as string, session, GetTime(5), GetTime(6))
         {
-            Owner = new Audience((string)row["owner"]),
-            Tenant = row["tenant"] as string,
-            StepCount = (int)(long)row["steps"],
+            Owner = new Audience(row.GetString(7)),
+            Tenant = row[8] as string,
+            StepCount = row.GetInt32(10),
         };
-        return new(task, (long)row["position"], (long)row["tree"], task.StepCount);
+        return new(task, row.GetInt64(1), row.GetInt64(9), task.StepCount);
 
-        DateTimeOffset GetTime(string column) => new((long)row[column], TimeSpan.Zero);
+        DateTimeOffset GetTime(int column) => new(row.GetInt64(column), TimeSpan.Zero);
     }
 
     private List<TaskRow> Query(string filter, params object?[] parameters) =>
-        Exists ? _database.Read(file => file.Query($"SELECT * FROM tasks WHERE {filter}", ToRow, parameters)) : [];
+        Exists ? _database.Read(file => file.Query($"SELECT {Columns} FROM tasks WHERE {filter}", ToRow, parameters)) : [];
 }

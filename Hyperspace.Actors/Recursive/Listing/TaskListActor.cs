@@ -306,6 +306,7 @@ internal sealed class TaskListActor : JournaledActor
             list.Scope.Includes(row.Task.Owner)
             && list.Scope.Owns(row.Task.Tenant)
             && row.Task.Id.Value.StartsWith(list.IdPrefix, StringComparison.Ordinal)
+            && list.Answered?.Includes(row.Task) != false
             && (list.Status is null || row.Task.Status == list.Status)
             && (list.SessionId is not { } session || row.Task.SessionId?.GetLeaf() == session.GetLeaf());
     }

@@ -163,6 +163,43 @@ public abstract class RunStoreContract : IDisposable
         Assert.Equal(new(0, 0, 5, 0, "", ""), store.GetProgress(Key));
     }
 
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Tags_list_runs_by_lesson_verdict_and_review_even_if_the_runs_predate_them(bool predatesTags)
+    {
+        var store = await OpenAsync();
+        List<long> numbers = [];
+        for (var i = 0; i < 40; i++)
+        {
+            var run = Create(i);
+            run.Content.Lessons.Add(i is 0 or 35 ? "rare" : "common");
+            numbers.Add((await store.AddAsync(run))!.Number);
+        }
+
+        await store.RateAsync(Create(1).Run.Locator, [Rate(0, "ada"), Rate(1, "bob")]);
+        await store.EraseAsync(Create(2).Run.Locator);
+        if (predatesTags)
+        {
+            await _database!.WriteAsync(file => file.Execute("DELETE FROM run_tags"));
+        }
+
+        await store.Tags.CompleteAsync();
+        await store.ExpireAsync();
+
+        Assert.Equal([numbers[35], numbers[0]], List(RunTag.OfLesson("rare"), long.MaxValue));
+        Assert.Equal([numbers[0]], List(RunTag.OfLesson("rare"), numbers[35]));
+        Assert.Equal([numbers[3], numbers[0]], List(RunTag.OfUnreviewed(Key.TaskType), numbers[4]));
+        Assert.Empty(List(RunTag.OfUnreviewed("other"), long.MaxValue));
+        Assert.Contains(numbers[1], List(RunTag.OfVerdict("disputed", null), long.MaxValue));
+        Assert.DoesNotContain(numbers[39], List(RunTag.OfVerdict("disputed", null), long.MaxValue));
+        Assert.Equal([Key], store.ListPlaybooks());
+        Assert.Empty(store.ListTaskTypes(includesConversations: false));
+        Assert.Empty(store.SelectRecordedWork(["task_1"]));
+
+        IEnumerable<long> List(RunTag tag, long before) => store.Tags.ListBefore(before, tag, 100).Select(run => run.Number);
+    }
+
     private protected abstract Task<IRunDatabase> CreateDatabaseAsync(string folder);
 
     private static Feedback Rate(double reward, string rater = "", string correction = "") =>

@@ -29,6 +29,20 @@ public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Setting
     }
 
     [Fact]
+    public async Task Archive_reads_only_the_requested_task_types_and_the_plans()
+    {
+        using var archive = new TaskArchive(_directory.FullName);
+        (string? Type, int Steps)[] tasks = [("rare", 1), (null, 2), ("common", 1), (TaskTypes.Default, 1), (null, 1), ("rare", 2), ("other", 1)];
+        var entries = tasks.Select((task, i) => new TaskEntry(new($"task_{i}"), WorkStatus.Completed, task.Type, null, default, DateTimeOffset.UnixEpoch));
+        await archive.AddAsync([.. entries.Select((entry, i) => new TaskRow(entry, i, i, tasks[i].Steps))]);
+
+        Assert.Equal([6, 5, 1, 0], Read(["rare", "other"]));
+        Assert.Equal([6, 5, 2, 1, 0], Read(null));
+
+        IEnumerable<long> Read(string[]? types) => archive.Read(new() { Answered = new(types) }, long.MaxValue).Select(row => row.Position);
+    }
+
+    [Fact]
     public void Archived_tasks_are_paged_filtered_and_counted_once_also_after_a_restart()
     {
         using var archive = new TaskArchive(_directory.FullName);
