@@ -363,8 +363,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             return;
         }
 
-        var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
-        var page = after.Where(note => (note.IsUnapproved || !list.IsUnapproved) && (list.IncludesMembers || _notes.IsMine(note))).Take(list.Limit).ToList();
+        var filter = NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope };
+        var after = _notes.GetNewest(filter, _services.Time.GetUtcNow(), before, list.IsUnapproved);
+        var page = after.Where(note => list.IncludesMembers || _notes.IsMine(note)).Take(list.Limit).ToList();
         if (list.IncludesMembers && page is [.., var last])
         {
             _notes.KeepCursor(last);

@@ -29,6 +29,8 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private readonly MemoryIndex _published = new();
     private readonly MemoryIndex _unpublished = new();
     private readonly Dictionary<string, NoteInfo> _notes = [];
+    private readonly SortedSet<(ulong WallMs, ulong Seq, string Id)> _ordered = [];
+    private readonly SortedSet<(ulong WallMs, ulong Seq, string Id)> _unapproved = [];
     private readonly Dictionary<UInt128, List<NoteInfo>> _oldestFirstByText = [];
     private readonly Dictionary<string, (int Vnode, RecordInfo Info)> _placed = [];
     private readonly Dictionary<string, ForgetRecord> _amendments = [];
@@ -143,10 +145,20 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     public List<NoteInfo> GetObsolete(DateTimeOffset now) => [.. _notes.Values.Where(note => note.Scope.Author == self && IsObsolete(note, now))];
 
     /// <summary>Returns the readable notes that match a filter, newest first.</summary>
-    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong WallMs, ulong Seq, string Id)? before = null) =>
-        All.Where(note => note.IsReadable && note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
-            .Where(note => before is null || GetOrder(note).CompareTo(before.Value) < 0)
-            .OrderByDescending(GetOrder);
+    /// <param name="filter">The filter.</param>
+    /// <param name="now">The time by which notes expire.</param>
+    /// <param name="before">Returns only notes before this position.</param>
+    /// <param name="isUnapproved">Whether to return only unapproved notes.</param>
+    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong WallMs, ulong Seq, string Id)? before = null, bool isUnapproved = false)
+    {
+        var all = isUnapproved ? _unapproved : _ordered;
+        var earlier = before is { } last ? all.GetViewBetween((0, 0, ""), last) : all;
+        return earlier
+            .Reverse()
+            .Where(position => position != before)
+            .Select(position => _notes[position.Id])
+            .Where(note => note.IsReadable && note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()) && !IsForgotten(note));
+    }
 
     /// <summary>Searches the public notes and the other notes separately. Of several copies of a text, only the newest match is returned.</summary>
     public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit, bool includesMembers)
@@ -323,6 +335,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         var content = Read(item);
         var note = Describe(item, content);
         _notes[item.Id] = note;
+        _ordered.Add(GetOrder(note));
+        if (note.IsUnapproved)
+        {
+            _unapproved.Add(GetOrder(note));
+        }
+
         if (note.Key is { } key)
         {
             _versions[key] = [.. GetVersions(key), note];
@@ -354,6 +372,8 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         _cursors.Remove(id);
         if (_notes.Remove(id, out var note))
         {
+            _ordered.Remove(GetOrder(note));
+            _unapproved.Remove(GetOrder(note));
             var copies = _oldestFirstByText.GetValueOrDefault(note.TextHash);
             copies?.RemoveAll(copy => copy.Id == id);
             if (copies is [])

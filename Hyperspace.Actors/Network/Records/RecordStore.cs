@@ -56,6 +56,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     // The RecordStatus value Withheld.
     private const string IsWithheld = "status = 2";
 
+    private const string OfAuthor = "INDEXED BY records_by_author WHERE circle <> '' AND circle = $0 AND author = $1";
+
     private const int DeletionsPerCommit = 10_000;
 
     private readonly Lock _gate = new();
@@ -212,24 +214,24 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
     /// <summary>Returns the headers of a circle's text that has a status, in storage order.</summary>
     public List<RecordHeader> ListText(string circleId, RecordStatus status) =>
-        WithFile(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.ReviewedTypes)} AND status = $1 AND circle = $0", circleId, (int)status));
+        WithFile(file => file.Headers($"{RecordTable.OfStatus(CirclePolicy.ReviewedTypes, status)} AND circle = $0", circleId));
 
     /// <summary>Returns the headers of a circle's records of some types that a removal has excluded.</summary>
     public List<RecordHeader> ListWithheld(string circleId, IEnumerable<string> types) =>
-        WithFile(file => file.Headers($"{RecordTable.OfTypes(types)} AND status = $1 AND circle = $0", circleId, (int)RecordStatus.Withheld));
+        WithFile(file => file.Headers($"{RecordTable.OfStatus(types, RecordStatus.Withheld)} AND circle = $0", circleId));
 
     /// <summary>Returns the number of texts that this peer wrote for a circle after a time, in Unix milliseconds.</summary>
     public int CountOwnText(string circleId, long afterMs)
     {
-        var clause = $"{RecordTable.OfTypes(CirclePolicy.TextTypes)} AND {IsServed} AND circle = $0 AND author = $1 AND wall_ms > $2";
+        var clause = $"{OfAuthor} AND wall_ms > $2 AND {RecordTable.HasType(CirclePolicy.TextTypes)} AND {IsServed}";
         return (int)WithFile(file => (long)file.Scalar($"SELECT count(*) FROM records {clause}", circleId, self, afterMs)!);
     }
 
-    /// <summary>Returns the time of each author's latest record in a circle, in Unix milliseconds. Future dates are ignored.</summary>
-    public Dictionary<string, long> GetLatestWrites(string circleId)
+    /// <summary>Returns the time of an author's latest record in a circle, in Unix milliseconds, or 0. Future dates are ignored.</summary>
+    public long GetLatestWrite(string circleId, string author)
     {
-        const string Latest = "SELECT author, max(wall_ms) FROM records WHERE circle = $0 AND wall_ms BETWEEN 0 AND $1 GROUP BY author";
-        return WithFile(file => file.Query(Latest, row => (row.GetString(0), row.GetInt64(1)), circleId, NowMs)).ToDictionary();
+        const string Latest = $"SELECT wall_ms FROM records {OfAuthor} AND wall_ms BETWEEN 0 AND $2 ORDER BY wall_ms DESC LIMIT 1";
+        return WithFile(file => file.Scalar(Latest, circleId, author, NowMs)) as long? ?? 0;
     }
 
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>

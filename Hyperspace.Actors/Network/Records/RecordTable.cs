@@ -60,6 +60,8 @@ internal static class RecordTable
         CREATE INDEX IF NOT EXISTS records_by_slot ON records (slot, author);
         CREATE INDEX IF NOT EXISTS records_by_position ON records (position, type, status);
         CREATE INDEX IF NOT EXISTS records_by_expiry ON records (expires_ms) WHERE expires_ms IS NOT NULL;
+        CREATE INDEX IF NOT EXISTS records_by_author ON records (circle, author, wall_ms) WHERE circle <> '';
+        CREATE INDEX IF NOT EXISTS unaccepted_records ON records (status, position) WHERE status > 0;
         CREATE TABLE IF NOT EXISTS policies (circle TEXT PRIMARY KEY, fingerprint TEXT NOT NULL);
         CREATE TABLE IF NOT EXISTS usage (
             audience TEXT, is_history INTEGER, author TEXT, bytes INTEGER, PRIMARY KEY (audience, is_history, author)) WITHOUT ROWID;
@@ -109,7 +111,15 @@ internal static class RecordTable
         && SignedEnvelope.OpenStored(bytes, header.Id) is { Payload.IsEmpty: false };
 
     /// <summary>Returns a clause that selects the records of some types without reading other records.</summary>
-    public static string OfTypes(IEnumerable<string> types) => $"INDEXED BY records_by_position WHERE type IN ('{string.Join("', '", types)}')";
+    public static string OfTypes(IEnumerable<string> types) => $"INDEXED BY records_by_position WHERE {HasType(types)}";
+
+    /// <summary>Returns a clause that selects the records of some types that have a status, without reading accepted records for another status.</summary>
+    public static string OfStatus(IEnumerable<string> types, RecordStatus status) =>
+        (status > RecordStatus.Accepted ? $"INDEXED BY unaccepted_records WHERE status > 0 AND {HasType(types)}" : OfTypes(types))
+        + $" AND status = {(int)status}";
+
+    /// <summary>Returns the condition that a record has one of some types.</summary>
+    public static string HasType(IEnumerable<string> types) => $"type IN ('{string.Join("', '", types)}')";
 
     /// <summary>Adds a row.</summary>
     public static void Insert(this SqliteStatements file, RecordHeader header, SignedEnvelope record, long? expiresMs) =>

@@ -86,8 +86,7 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
 
     private DateTimeOffset? FindLastWrite(LocalCircle circle, List<AdmittedPeer> members)
     {
-        var writes = store.GetLatestWrites(circle.Id);
-        var latestMs = members.Max(member => writes.GetValueOrDefault(member.PeerId));
+        var latestMs = members.Max(member => store.GetLatestWrite(circle.Id, member.PeerId));
         return latestMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(latestMs) : null;
     }
 }
