@@ -149,7 +149,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <param name="now">The time by which notes expire.</param>
     /// <param name="before">Returns only notes before this position.</param>
     /// <param name="isUnapproved">Whether to return only unapproved notes.</param>
-    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong WallMs, ulong Seq, string Id)? before = null, bool isUnapproved = false)
+    public IEnumerable<NoteInfo> GetNewest(
+        NoteFilter filter,
+        DateTimeOffset now,
+        (ulong WallMs, ulong Seq, string Id)? before = null,
+        bool isUnapproved = false
+    )
     {
         var all = isUnapproved ? _unapproved : _ordered;
         var earlier = before is { } last ? all.GetViewBetween((0, 0, ""), last) : all;

@@ -45,7 +45,12 @@ public static class SessionList
     /// <param name="limit">The maximum number of sessions to return.</param>
     /// <param name="before">Returns only sessions that began before the session with this id. Nothing began before an unknown session.</param>
     /// <returns>Each session with its stored summary. If the summary is null, the session is small or has changed, and its actor has the current one.</returns>
-    public static List<(SessionId Id, SessionSummary? Summary)> GetNewest(PeerOptions options, Func<Audience?, bool> isVisible, int limit, string? before = null)
+    public static List<(SessionId Id, SessionSummary? Summary)> GetNewest(
+        PeerOptions options,
+        Func<Audience?, bool> isVisible,
+        int limit,
+        string? before = null
+    )
     {
         using var journal = JournalAccess.OpenReader(options, Journals.Default);
         var visible =

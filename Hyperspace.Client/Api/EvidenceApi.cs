@@ -7,7 +7,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Days">The sums of each day, oldest first.</param>
 /// <param name="Failures">This peer's most frequent errors that no lesson quotes.</param>
 /// <param name="Held">The number of lessons that await a person.</param>
-/// <param name="Conflicting">The number of lessons that have unresolved conflicts.</param>
+/// <param name="Conflicting">The number of lessons that have unresolved conflicts, among the newest 1,000. lessons.list finds all.</param>
 /// <param name="ReflectionTokens">The tokens with which models drew and audited lessons.</param>
 public sealed record LessonStatistics(
     EvidenceCounts Total,

@@ -16,6 +16,10 @@ internal sealed class ExampleIndex(string taskType, IRunStore store, RunCopies c
     /// <summary>The runs as of the last update, best first. The list is never modified.</summary>
     public IReadOnlyList<StoredTrajectory> BestFirst { get; private set; } = [];
 
+    /// <summary>Returns the selected runs of this peer and of others, in no particular order.</summary>
+    public static IEnumerable<RankedExample> Select(string taskType, IRunStore store, RunCopies copies) =>
+        store.RankExamples(taskType, new()).UnionBy(copies.RankExamples(taskType, new()), run => run.Id);
+
     /// <summary>Reads all changes that were acknowledged before this call.</summary>
     public async Task UpdateAsync()
     {
@@ -32,7 +36,7 @@ internal sealed class ExampleIndex(string taskType, IRunStore store, RunCopies c
         // A failed read leaves no version, so that the next update starts over.
         var known = _trustVersion is null || changed is null ? [] : _runs.ExceptBy(changed, run => run.Key).ToDictionary();
         _trustVersion = null;
-        var ids = isSelectionStale ? store.SelectExamples(taskType, new()).Union(copies.SelectExamples(taskType, new())) : known.Keys.Concat(changed!);
+        var ids = isSelectionStale ? Select(taskType, store, copies).Select(run => run.Id) : known.Keys.Concat(changed!);
         _runs = ids.Select(id => known.GetValueOrDefault(id) ?? inventory.FindExample(id)).OfType<StoredTrajectory>().ToDictionary(run => run.Id);
         BestFirst = [.. _runs.Values.Order(StoredTrajectory.BestFirst)];
         _changeCount = isSelectionStale ? 0 : _changeCount;

@@ -16,6 +16,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Supplies the <see cref="LessonCatalog"/> with the examples of each <see cref="TrajectoryActor"/>, for searches. This type is thread-safe.</summary>
 internal sealed class RunEntries(
     RunFile file,
+    IRunStore store,
     RunCopies copies,
     RunInventory inventory,
     TrajectoryServices services,
@@ -55,9 +56,11 @@ internal sealed class RunEntries(
             var hasTrustChanged = version != _trustVersion;
             if (hasTrustChanged)
             {
-                var indexed = _entryIds.Keys;
                 var stored = await inventory.ListTaskTypesAsync(Everything).ConfigureAwait(false);
-                stale.UnionWith(indexed.Concat(stored));
+                foreach (var taskType in stored.Union(_entryIds.Keys).Except(stale).ToList())
+                {
+                    SetEntries(taskType, ReadBest(taskType));
+                }
             }
 
             foreach (var taskType in stale)
@@ -80,6 +83,24 @@ internal sealed class RunEntries(
             _trustVersion = null;
             log.Log(e is ObjectDisposedException ? LogLevel.Debug : LogLevel.Warning, "Failed to read the runs. The next search retries: {Reason}", e.Message);
         }
+    }
+
+    // A task type's actor would load six times as many runs, which most task types do not need after a start.
+    private List<StoredTrajectory> ReadBest(string taskType)
+    {
+        var ranked = ExampleIndex.Select(taskType, store, copies).OrderByDescending(run => (run.Reward, run.WallMs, run.Counter));
+        HashSet<string> goals = [];
+        List<StoredTrajectory> runs = [];
+        foreach (var rank in ranked.Where(rank => goals.Count < CatalogLimits.MaxRunsPerTaskType || goals.Contains(rank.Goal)))
+        {
+            if (inventory.FindExample(rank.Id) is { } found && services.Access.SelectTrusted([found]) is [{ IsExemplar: true, HasInput: true } run])
+            {
+                goals.Add(rank.Goal);
+                runs.Add(run);
+            }
+        }
+
+        return [.. runs.Order(StoredTrajectory.BestFirst)];
     }
 
     private void SetEntries(string taskType, IReadOnlyList<StoredTrajectory> runs)

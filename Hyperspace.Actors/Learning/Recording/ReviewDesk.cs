@@ -221,7 +221,8 @@ public sealed class ReviewDesk
 
     // A failed task has no answer to review.
     private bool IsOffered(LoggedRun run) =>
-        run.IsConversation || (_store.FindContent(run.Number) is { } content and not { TaskId.Length: > 0, Run.Output: "" } && !_tasks.IsReviewedBySteps(content));
+        run.IsConversation
+        || (_store.FindContent(run.Number) is { } content and not { TaskId.Length: > 0, Run.Output: "" } && !_tasks.IsReviewedBySteps(content));
 
     private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
         (run.Reading, read) switch

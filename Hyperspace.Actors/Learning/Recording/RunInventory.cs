@@ -103,7 +103,9 @@ public sealed class RunInventory
 
         IEnumerable<LoggedRun> SelectOwn(IEnumerable<LoggedRun> runs) =>
             runs.Where(run => (reader.IsReviewer || !run.IsConversation) && IsVisible(run.Playbook.TaskType, run.Playbook.Audience))
-                .Where(run => (filter.TaskType is null || filter.TaskType == run.Playbook.TaskType) && (filter.Verdict is null || filter.Verdict == run.VerdictName))
+                .Where(run =>
+                    (filter.TaskType is null || filter.TaskType == run.Playbook.TaskType) && (filter.Verdict is null || filter.Verdict == run.VerdictName)
+                )
                 .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
                 .Where(run => filter.Lesson is null || reader.SeesLessons(run))
                 .Take(offset + limit);

@@ -50,7 +50,14 @@ internal sealed class TaskRecorder(
 
     /// <summary>Returns a page of the tasks in a scope's audience, newest first. A plan that failed can still have answers.</summary>
     public Task<Reply<TaskList>> ListAsync(ProjectScope scope, TaskId? before, int limit, AnsweredTasks? answered = null) =>
-        AskAsync<TaskList>(new TaskCommands.List(SessionId: null, before, limit) { Scope = scope.ForTenant(null), OmitsReplaced = true, Answered = answered });
+        AskAsync<TaskList>(
+            new TaskCommands.List(SessionId: null, before, limit)
+            {
+                Scope = scope.ForTenant(null),
+                OmitsReplaced = true,
+                Answered = answered,
+            }
+        );
 
     /// <summary>Passes a score to the workers of a task or step that is no run.</summary>
     public Task<Reply<JudgementApplied>> JudgeAsync(RunFeedback feedback, ProjectScope scope) =>

@@ -123,8 +123,8 @@ internal interface IRunStore
     /// <summary>Replaces the evidence of a run that is still stored.</summary>
     Task UpdateFailuresAsync(long number, FailureEvidence evidence);
 
-    /// <summary>Returns the IDs of the runs of a task type that <see cref="ExampleSelection"/> selects.</summary>
-    List<string> SelectExamples(string taskType, ExampleLimits limits);
+    /// <summary>Returns the runs of a task type that <see cref="ExampleSelection"/> selects.</summary>
+    List<RankedExample> RankExamples(string taskType, ExampleLimits limits);
 
     /// <summary>Returns the numbers of all runs with an input, and of the accepted ones. Conversations and repairs do not count.</summary>
     (uint Tries, uint Successes) CountAttempts(string taskType, string input);

@@ -140,7 +140,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         return database.Read(file => Select(file, preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
     }
 
-    public List<PlaybookKey> ListPlaybooks(string? taskType = null) => database.Read(file => RunRows.ListPlaybooks(file, "rated_runs", "rated_ms > 0", taskType));
+    public List<PlaybookKey> ListPlaybooks(string? taskType = null) =>
+        database.Read(file => RunRows.ListPlaybooks(file, "rated_runs", "rated_ms > 0", taskType));
 
     public List<PlaybookKey> ListTaskTypes(bool includesConversations) =>
         database.Read(file => RunRows.ListPlaybooks(file, "run_kinds", "true", null).FindAll(key => includesConversations || HasExamples(file, key)));
@@ -155,13 +156,16 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     public Task UpdateFailuresAsync(long number, FailureEvidence evidence) =>
         database.WriteAsync(file => file.Execute("UPDATE failures SET bytes = $1 WHERE number = $0", number, evidence.ToByteArray()));
 
-    public List<string> SelectExamples(string taskType, ExampleLimits limits)
+    public List<RankedExample> RankExamples(string taskType, ExampleLimits limits)
     {
+        const string Rank = "id, goal, reward, coalesce((SELECT recorded_ms FROM runs WHERE runs.number = pools.number), 0), number";
         var latest = $"""
             SELECT *, '' AS author, 0 AS standing, number AS wall_ms, 0 AS counter
             FROM examples WHERE task_type = $0 ORDER BY number DESC LIMIT {RunLogLimits.MaxRankedRuns}
             """;
-        return database.Read(file => file.Query(ExampleSelection.GetQuery(latest, limits), row => row.GetString(0), taskType));
+        return database.Read(file => file.Query(ExampleSelection.GetQuery(latest, limits, Rank), ToRank, taskType));
+
+        static RankedExample ToRank(DbDataReader row) => new(row.GetString(0), row.GetString(1), row.GetDouble(2), row.GetInt64(3), row.GetInt64(4));
     }
 
     public (uint Tries, uint Successes) CountAttempts(string taskType, string input)

@@ -141,8 +141,8 @@ internal sealed class RunCopies : IDisposable
         return rows.Where(row => _directory.IsTrusted(row.Author, row.Key.Audience)).Select(row => row.Key);
     }
 
-    /// <summary>Returns the IDs of other peers' copies that <see cref="ExampleSelection"/> selects. Strangers compete only with each other.</summary>
-    public List<string> SelectExamples(string taskType, ExampleLimits limits) =>
+    /// <summary>Returns the other peers' copies that <see cref="ExampleSelection"/> selects. Strangers compete only with each other.</summary>
+    public List<RankedExample> RankExamples(string taskType, ExampleLimits limits) =>
         _file.Database.Read(file =>
         {
             const string Candidates = $"""
@@ -150,8 +150,8 @@ internal sealed class RunCopies : IDisposable
                 """;
             var authors = file.Query("SELECT DISTINCT author FROM copies WHERE task_type = $0", row => row.GetString(0), taskType);
             return file.Query(
-                ExampleSelection.GetQuery(Candidates, limits),
-                ToId,
+                ExampleSelection.GetQuery(Candidates, limits, "id, goal, reward, wall_ms, counter"),
+                row => new RankedExample(ToId(row), Convert.ToHexStringLower((byte[])row[1]), row.GetDouble(2), row.GetInt64(3), row.GetInt64(4)),
                 taskType,
                 _self,
                 JsonSerializer.Serialize(authors.Where(_directory.IsTrusted))

@@ -62,7 +62,7 @@ internal sealed class LessonStats(
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
             FindUnexplained(period[0], scope),
             all.Count(entry => entry.Lesson.ListedStage.Kind == StageKind.Held),
-            conflicts.Select(all, scope).Count,
+            conflicts.Count(all, scope),
             Sum(GetDays(OutcomeKind.Reflection).Where(day => period.Contains(day.Day))).Tokens
         );
 

@@ -164,7 +164,7 @@ public class LearningAudienceTests
             await store.KeepAsync(record);
         }
 
-        Assert.Equal(foreign.Id, Assert.Single(store.SelectExamples(Runs.TaskType, new())));
+        Assert.Equal(foreign.Id, Assert.Single(store.RankExamples(Runs.TaskType, new())).Id);
 
         static SignedEnvelope Retract(SignedEnvelope run) =>
             Runs.Seal(2, EnvelopeTypes.Trajectory, new Trajectory { TaskType = Runs.TaskType, Retracts = ByteString.CopyFrom(Convert.FromHexString(run.Id)) });
@@ -188,7 +188,7 @@ public class LearningAudienceTests
         }
 
         Assert.InRange(GetSize(), quota / 5, quota);
-        Assert.Single(store.SelectExamples(Runs.TaskType, new()));
+        Assert.Single(store.RankExamples(Runs.TaskType, new()));
 
         long GetSize() => (long)files.File.Database.Read(file => file.Scalar("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"))!;
         SignedEnvelope Seal(string taskType)

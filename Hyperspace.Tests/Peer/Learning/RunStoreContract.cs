@@ -99,7 +99,7 @@ public abstract class RunStoreContract : IDisposable
         var run = await store.AddAsync(added with { Run = added.Run with { Model = null, Feedback = [new() { Reward = 1 }] }, HasCopy = true });
         Assert.True(store.HasCopy(run!.Number));
         Assert.Empty(store.ListPreceding(run, 9));
-        Assert.Equal([added.Content.Id], store.SelectExamples(Key.TaskType, new()));
+        Assert.Equal([added.Content.Id], store.RankExamples(Key.TaskType, new()).Select(example => example.Id));
 
         await store.MarkCreditedAsync(Assert.Single(store.ListUncredited()));
         await store.RateAsync(run.Locator, [Rate(0)]);

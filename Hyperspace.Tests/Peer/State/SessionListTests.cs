@@ -24,7 +24,9 @@ public class SessionListTests
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await AskAsync(engine, new SessionCommands.Begin(Id, null, Micro(1), null) { Scope = new(Audience.Public) });
-        var others = Enumerable.Range(0, 210).Select(i => new SessionCommands.Begin(new($"ses_other{i}"), null, Micro(1), null) { Scope = new(Audience.Private) });
+        var others = Enumerable
+            .Range(0, 210)
+            .Select(i => new SessionCommands.Begin(new($"ses_other{i}"), null, Micro(1), null) { Scope = new(Audience.Private) });
         await Task.WhenAll(others.Select(begin => AskAsync(engine, begin)));
 
         Assert.Equal(Id, Assert.Single(SessionList.GetNewest(engine.Options, owner => owner == Audience.Public, 10)).Id);

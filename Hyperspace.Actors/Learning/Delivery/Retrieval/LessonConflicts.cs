@@ -14,7 +14,7 @@ public sealed partial class LessonConflicts
     private const double MinSharedTerms = 0.6;
 
     // Each lesson costs one search.
-    private const int MaxCheckedLessons = 1_000;
+    private const int MaxCountedLessons = 1_000;
 
     // Beyond this number, searching again costs less than comparing each changed lesson with the checked ones.
     private const int MaxPendingChanges = 32;
@@ -50,9 +50,12 @@ public sealed partial class LessonConflicts
         return [.. close.Where(old => old.In(scope.WithoutSharedLessons(), _directory, _catalog) is LessonEntry { Lesson.IsDelivered: true })];
     }
 
-    /// <summary>Returns the lessons that have conflicts, among the newest 1,000 of a list.</summary>
-    public List<LessonEntry> Select(IEnumerable<LessonEntry> lessons, ProjectScope scope) =>
-        [.. lessons.OrderByDescending(entry => entry.CreatedAt).Take(MaxCheckedLessons).Where(entry => Find(entry, scope).Count > 0)];
+    /// <summary>Returns the lessons of a list that have conflicts.</summary>
+    public List<LessonEntry> Select(IEnumerable<LessonEntry> lessons, ProjectScope scope) => [.. lessons.Where(entry => Find(entry, scope).Count > 0)];
+
+    /// <summary>Returns the number of lessons that have conflicts, among the newest 1,000 of a list.</summary>
+    public int Count(IEnumerable<LessonEntry> lessons, ProjectScope scope) =>
+        Select(lessons.OrderByDescending(entry => entry.CreatedAt).Take(MaxCountedLessons), scope).Count;
 
     private List<string> GetCloseIds(LessonEntry entry)
     {

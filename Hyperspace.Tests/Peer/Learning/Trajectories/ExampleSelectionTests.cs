@@ -86,6 +86,6 @@ public class ExampleSelectionTests
         files.Trust(Trusted);
         var copies = files.Open();
         await copies.CacheAsync(runs);
-        return copies.SelectExamples(Runs.TaskType, Small);
+        return copies.RankExamples(Runs.TaskType, Small).ConvertAll(run => run.Id);
     }
 }

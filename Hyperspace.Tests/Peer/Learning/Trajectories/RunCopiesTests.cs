@@ -27,7 +27,7 @@ public sealed class RunCopiesTests : IDisposable
         await store.KeepAsync(run);
 
         var again = Open();
-        var loaded = again.Find(Assert.Single(again.SelectExamples(Runs.TaskType, new())))!;
+        var loaded = again.Find(Assert.Single(again.RankExamples(Runs.TaskType, new())).Id)!;
         Assert.Equal(run.Bytes.ToArray(), loaded.Bytes.ToArray());
         var ids = ReadIds(Runs.TaskType);
         Assert.Equal((1, true), (ids.Count, Has(ids, run)));
