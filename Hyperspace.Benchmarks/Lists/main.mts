@@ -1,9 +1,10 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { type Samples, fill } from './fill.mts'
-import { Peer, getCpuMs } from './peer.mts'
+import { type Params, Peer, getCpuMs } from './peer.mts'
 import { type Method, type Read, listCalls, listCommands } from './reads.mts'
 
 const usage = `Time every read method and listing command on a usual peer, and on a peer with ten times its history. Requires Linux.
@@ -12,7 +13,7 @@ Exits with code 1 if a read fails.
 Usage: node main.mts --build FOLDER [--data FOLDER] [--embedder NAME] [--size N] [--only PATTERN] [--json] [start] [methods] [commands]
 
   start     The time for which a new, the usual and the large peer are busy after a start, and their first list of sessions
-  methods   The fastest of several calls of each read method in the API's contract
+  methods   The peer's lowest CPU time in several calls of each read method in the API's contract
   commands  The CPU time of each listing command and of the peer
 
   --data FOLDER    Keep the filled peers in this folder, or reuse them. Each run measures a copy.
@@ -87,6 +88,7 @@ async function loadOrFill(name: string, multiple: number): Promise<Samples> {
 async function measureStart(name: string): Promise<Peer> {
   if (isSelected('start')) {
     const first = await start(join(root, name))
+    await first.call('state.list')
     await first.waitUntilIdle()
     await first.stop()
   }
@@ -106,16 +108,20 @@ async function measureCpu(peer: Peer, read: () => Promise<string>): Promise<Cost
   return { ms: getTotal() - before, bytes: output.length }
 }
 
-async function measureTime(read: () => Promise<unknown>): Promise<Cost> {
-  const began = performance.now()
-  const result = await read()
-  return { ms: performance.now() - began, bytes: JSON.stringify(result).length }
+async function measureCall(peer: Peer, [method, params]: [string, Params]): Promise<Cost> {
+  const before = peer.getThreadTimes()
+  const result = await peer.call(method, params)
+
+  // The kernel adds a thread's time when the thread stops running.
+  await delay(2)
+  const ms = [...peer.getThreadTimes()].reduce((sum, [id, time]) => sum + time - (before.get(id) ?? 0), 0)
+  return { ms, bytes: JSON.stringify(result).length }
 }
 
 /** Measures the peers in turns, and keeps each one's lowest cost, which other programs disturb least. */
 async function compare<T>(subjects: Subject[], reads: Read<T>[], maxTurns: number, measure: (peer: Peer, bound: T) => Promise<Cost>): Promise<void> {
   const minTurns = 2
-  const maxMs = 1500
+  const maxMs = 3000
   for (const read of reads.filter(({ name }) => only.test(name))) {
     if ('obstacle' in read) {
       unmeasured.push({ name: read.name, reason: read.obstacle })
@@ -146,13 +152,13 @@ async function measureAll(): Promise<void> {
   ]
   const [{ peer: usual }, { peer: large }] = subjects
   if (isSelected('start')) {
-    const list = (peer: Peer): Promise<Cost> => measureCpu(peer, async () => JSON.stringify(await peer.call('state.list')))
-    rows.push({ name: 'state.list, first call (CPU time)', usual: await list(usual), large: await list(large) })
+    const list = (peer: Peer): Promise<Cost> => measureCall(peer, ['state.list', {}])
+    rows.push({ name: 'state.list, first call', usual: await list(usual), large: await list(large) })
   }
 
   if (isSelected('methods')) {
     const { methods } = await usual.call<{ methods: Method[] }>('rpc.discover')
-    await compare(subjects, listCalls(methods, samples[0]), 20, (peer, call) => measureTime(() => peer.call(...call)))
+    await compare(subjects, listCalls(methods, samples[0]), 20, measureCall)
   }
 
   if (isSelected('commands')) {

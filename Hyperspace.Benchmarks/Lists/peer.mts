@@ -1,6 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -45,6 +45,23 @@ export class Peer {
 
   get cpuMs(): number {
     return getCpuMs(this.#child!.pid!)
+  }
+
+  /** Returns the CPU time of each thread in milliseconds, at a finer resolution than `cpuMs`. The JIT compiler's thread is left out. */
+  getThreadTimes(): Map<string, number> {
+    const folder = `/proc/${this.#child!.pid}/task`
+    const times = new Map<string, number>()
+    for (const id of readdirSync(folder)) {
+      try {
+        const read = (name: string): string => readFileSync(join(folder, id, name), 'utf8')
+        if (!read('comm').includes('Tiered')) times.set(id, Number(read('schedstat').split(' ')[0]) / 1e6)
+      } catch (error) {
+        // The thread has ended meanwhile.
+        if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code!)) throw error
+      }
+    }
+
+    return times
   }
 
   get #env(): NodeJS.ProcessEnv {

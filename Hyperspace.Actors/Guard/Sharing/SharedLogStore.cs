@@ -25,6 +25,7 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
           hash INTEGER NOT NULL UNIQUE, kind TEXT NOT NULL, recipient_type TEXT NOT NULL, recipient TEXT NOT NULL, id TEXT NOT NULL, summary TEXT NOT NULL,
           first_ms INTEGER NOT NULL, last_ms INTEGER NOT NULL, count INTEGER NOT NULL);
         CREATE INDEX IF NOT EXISTS entries_by_kind ON entries (kind, last_ms);
+        CREATE INDEX IF NOT EXISTS entries_by_time ON entries (last_ms);
         """;
 
     private const string Upsert = """
@@ -35,9 +36,10 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
     private const string Trim =
         "DELETE FROM entries WHERE rowid IN (SELECT rowid FROM entries WHERE kind = $0 ORDER BY last_ms DESC, rowid DESC LIMIT -1 OFFSET $1)";
 
-    private const string Select = """
-        SELECT kind, recipient_type, recipient, id, summary, first_ms, last_ms, count FROM entries
-        WHERE ($0 = '' OR kind = $0) AND kind <> $1 AND last_ms >= $2
+    private const string Select = "SELECT kind, recipient_type, recipient, id, summary, first_ms, last_ms, count FROM entries";
+
+    private const string Filter = """
+        kind <> $1 AND last_ms >= $2
           AND ($3 = '' OR instr($3, char(10) || recipient || char(10)) OR instr($3, char(10) || recipient_type || char(10)))
           AND instr(lower(summary || ' ' || id), lower($4))
         ORDER BY last_ms DESC, rowid DESC LIMIT $5 OFFSET $6
@@ -91,7 +93,8 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         var hidden = filter.IncludesSync || filter.Kind is not null ? "" : SharedKinds.Sync;
         var since = filter.Since?.ToUnixTimeMilliseconds() ?? 0;
         var to = filter.Recipients is null ? "" : $"\n{string.Join('\n', filter.Recipients)}\n";
-        return _database.Read(file => file.Query(Select, ToEntry, filter.Kind ?? "", hidden, since, to, filter.Text ?? "", filter.Limit, filter.Offset));
+        var query = $"{Select} WHERE {(string.IsNullOrEmpty(filter.Kind) ? "$0 = ''" : "kind = $0")} AND {Filter}";
+        return _database.Read(file => file.Query(query, ToEntry, filter.Kind ?? "", hidden, since, to, filter.Text ?? "", filter.Limit, filter.Offset));
     }
 
     /// <summary>Erases the summary of each note, run, lesson, vote or call that matches one of the given IDs or summaries.</summary>

@@ -56,6 +56,11 @@ public sealed record LessonEntry(string TaskType, LessonInfo Lesson)
     /// <summary>Whether the lesson is active, or its playbook can make it so.</summary>
     internal bool MayBeActive => Lesson is { IsDelivered: true } or { Revision: not null } or { Section: PlaybookSections.Feedback };
 
+    /// <summary>Whether the lesson awaits a person's approval, or its playbook can make it so.</summary>
+    internal bool MayAwaitPerson =>
+        Lesson is not { Stage.Reasons: 0, Revision: null, HeldFor: null, Evidence.Check: null, Origin: < Contracts.Wire.TextOrigin.Web }
+        || PlaybookSections.IsFromFeedback(Lesson);
+
     /// <summary>Returns whether another entry has the same content. Lists are compared by their items.</summary>
     public bool Equals(LessonEntry? other) =>
         other is not null

@@ -25,6 +25,13 @@ public sealed class LessonInventory
         return SelectLessons(_catalog.GetAll(taskType), scope);
     }
 
+    /// <summary>Returns the lessons that may await a person's approval. Most lessons cannot, and are skipped before their playbook is applied.</summary>
+    public async Task<List<LessonEntry>> ListApprovableAsync(ProjectScope scope, CancellationToken cancellationToken)
+    {
+        await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
+        return SelectLessons(_catalog.GetAll().Where(entry => entry is LessonEntry { MayAwaitPerson: true }), scope);
+    }
+
     /// <summary>Returns the lessons of all scopes without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
     public IEnumerable<LessonEntry> ListLoaded() => _catalog.GetAll().OfType<LessonEntry>();
 

@@ -73,6 +73,7 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
         CREATE INDEX IF NOT EXISTS copies_by_task_type ON copies (task_type, wall_ms);
         CREATE INDEX IF NOT EXISTS copies_by_time ON copies (wall_ms, counter);
         CREATE INDEX IF NOT EXISTS unaccepted_copies ON copies (wall_ms, counter) WHERE {IsUnaccepted};
+        CREATE INDEX IF NOT EXISTS copies_by_source ON copies ({CopySource}) WHERE pool < 3;
         CREATE INDEX IF NOT EXISTS copies_of_strangers ON copies (place) WHERE is_stranger;
         CREATE INDEX IF NOT EXISTS retracted_copies ON copies (goal, author) WHERE pool = 4;
         CREATE INDEX IF NOT EXISTS judged_copies ON copies (goal, author) WHERE pool = 5;
@@ -86,6 +87,9 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
 
     /// <summary>The condition of the index of copies that failed or are unrated, in SQL. It allows for the rounding of a mean.</summary>
     public const string IsUnaccepted = "reward < 0.500001";
+
+    /// <summary>A key for a copy's task type, audience and author, in SQL. Whole runs (pools 0 to 2) are indexed by it.</summary>
+    public const string CopySource = "task_type || ' ' || coalesce(audience, '') || ' ' || author";
 
     /// <summary>The disk space of a copy's rows, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
     public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 640";

@@ -134,9 +134,15 @@ internal sealed class RunCopies : IDisposable
     /// <summary>Returns each task type and audience that has whole runs of circle members or trusted peers.</summary>
     public IEnumerable<PlaybookKey> ListTaskTypes()
     {
-        const string Query = "SELECT DISTINCT task_type, coalesce(audience, ''), author FROM copies WHERE pool < $0";
+        // Each step of the recursion skips the other copies from one source.
+        const string Next = $"FROM copies INDEXED BY copies_by_source WHERE pool < 3 AND {RunFile.CopySource}";
+        const string Query = $"""
+            WITH RECURSIVE sources (source) AS (
+                SELECT '' UNION ALL SELECT (SELECT {RunFile.CopySource} {Next} > source ORDER BY 1 LIMIT 1) FROM sources WHERE source NOTNULL)
+            SELECT task_type, coalesce(audience, ''), author FROM sources CROSS JOIN copies ON copies.rowid = (SELECT rowid {Next} = source LIMIT 1)
+            """;
         var rows = _file.Database.Read(file =>
-            file.Query(Query, row => (Key: new PlaybookKey(row.GetString(0), new(row.GetString(1))), Author: row.GetString(2)), (int)RunPool.Outlines)
+            file.Query(Query, row => (Key: new PlaybookKey(row.GetString(0), new(row.GetString(1))), Author: row.GetString(2)))
         );
         return rows.Where(row => _directory.IsTrusted(row.Author, row.Key.Audience)).Select(row => row.Key);
     }

@@ -16,7 +16,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
     /// <summary>Returns the items in the request's scope, each with a function that approves it and returns whether it waits for a member.</summary>
     public async Task<List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>> ListAsync(bool includesCandidates, CancellationToken cancellationToken)
     {
-        var lessons = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
+        var lessons = await inventory.ListApprovableAsync(actors.Scope, cancellationToken);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true));
 
         var items = new List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>();
