@@ -50,7 +50,12 @@ async function addRun(peer: Peer, index: number, taskType: string, lessons: stri
   let runId = hash(`${taskType} ${index}`, 16).toString('hex')
   if (index % 2 === 0) {
     const calls = [{ name: 'lookup', input: text('call', 10), output: text('result', 20) }]
-    await peer.call('agent.step', { taskType, model: 'm', task: text('task', 12), run: { id: runId, calls, answer: text('answer', 25), exposure: { lessons } } })
+    await peer.call('agent.step', {
+      taskType,
+      model: 'm',
+      task: text('task', 12),
+      run: { id: runId, calls, answer: text('answer', 25), exposure: { lessons } },
+    })
   } else {
     const steps = [{ name: 'lookup', thought: text('thought', 20), input: text('call', 10) }]
     const run = { taskType, input: text('task', 12), steps, output: text('answer', 25), reward: 1, audience: circle }

@@ -187,7 +187,10 @@ function report(): void {
   printTable(['Read', 'Large / usual', 'Usual, ms', 'Large, ms', 'Size of the result'], times)
   const seconds = starts.map(({ name, readyMs, busyMs, cpuMs }) => [name, ...[readyMs, busyMs, cpuMs].map(ms => (ms / 1000).toFixed(1))])
   printTable(['Peer', 'Ready, s', 'Busy, s', 'CPU time, s'], seconds)
-  printTable(['Not measured', 'Reason'], unmeasured.map(({ name, reason }) => [name, reason]))
+  printTable(
+    ['Not measured', 'Reason'],
+    unmeasured.map(({ name, reason }) => [name, reason]),
+  )
 }
 
 async function cleanUp(): Promise<void> {

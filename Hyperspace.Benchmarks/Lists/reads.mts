@@ -46,7 +46,12 @@ const variants: Record<string, (samples: Samples) => Params[]> = {
   'lessons.list': () => [{ limit: 20 }, { status: 'active', limit: 100 }, { taskType: rareType }, { status: 'held' }, { query }],
   'memory.list': () => [{ mine: true }],
   'playbook.status': () => [{ days: 30 }, { taskType: commonType }, { taskType: rareType }, { playbooks: false, taskTypes: { trustedOnly: true, limit: 100 } }],
-  'recursive.list': ({ session }) => [{ limit: 1000 }, { status: 'failed', withErrors: false, limit: 20 }, { status: 'input-required' }, { sessionId: session }],
+  'recursive.list': ({ session }) => [
+    { limit: 1000 },
+    { status: 'failed', withErrors: false, limit: 20 },
+    { status: 'input-required' },
+    { sessionId: session },
+  ],
   'review.next': () => [{ taskType: rareType }, { taskType: commonType }],
   'runs.export': () => [{ taskType: rareType }, { reviewed: true }],
   'runs.list': ({ lesson, commonLesson, run }) => [

@@ -23,13 +23,13 @@ public class SessionListTests
     public async Task Session_behind_many_of_another_scope_is_listed()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
-        await AskAsync(engine, new SessionCommands.Begin(Id, null, Micro(1), null) { Scope = new(Audience.Public) });
+        await AskAsync(engine, new SessionCommands.Begin(Id, null, Micro(1), null) { Scope = new(Audience.PrivateTo("team")) });
         var others = Enumerable
             .Range(0, 210)
             .Select(i => new SessionCommands.Begin(new($"ses_other{i}"), null, Micro(1), null) { Scope = new(Audience.Private) });
         await Task.WhenAll(others.Select(begin => AskAsync(engine, begin)));
 
-        Assert.Equal(Id, Assert.Single(SessionList.GetNewest(engine.Options, owner => owner == Audience.Public, 10)).Id);
+        Assert.Equal(Id, Assert.Single(SessionList.GetNewest(engine.Options, owner => owner == Audience.PrivateTo("team"), 10)).Id);
         Assert.Empty(SessionList.GetNewest(engine.Options, _ => true, 10, before: Id.Value));
         Assert.Empty(SessionList.GetNewest(engine.Options, _ => true, 10, before: "ses_unknown"));
     }
