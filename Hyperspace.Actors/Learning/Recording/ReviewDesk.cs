@@ -180,7 +180,7 @@ public sealed class ReviewDesk
         orderby feedback.TimeMs descending, run.IsConversation
         select (run, feedback, progress);
 
-    /// <summary>Returns the IDs of the waiting runs of each task type, and those of the waiting tasks. Once 1,000 are counted, only candidates are read.</summary>
+    /// <summary>Returns the IDs of the waiting runs of each task type, and those of the waiting tasks. Beyond 1,000, it reads only candidates.</summary>
     private async Task<List<List<string>>> ListQueuesAsync(ProjectScope scope, IReadOnlyList<string> skippedIds, Func<LoggedRun, bool> isWaiting)
     {
         List<string> tasks = [];
