@@ -241,6 +241,12 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
 
     private Task RejectTokenAsync(HttpContext context)
     {
+        // The new leader may have created the token.
+        if (options.Database is { Status.Availability.MayBeReplaced: true })
+        {
+            return LeaderProxy.RejectAsync(context);
+        }
+
         var wasLimiting = _isLimitingFailures;
         _isLimitingFailures = !_limiter.Value.AdmitFailure();
         if (_isLimitingFailures && !wasLimiting)

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Runtime.Common;
 
-/// <summary>Tracks outages of the database by the heartbeats that this process writes to it. This type is thread-safe.</summary>
+/// <summary>Tracks outages of the database and this process's leadership, by the heartbeats that it writes. This type is thread-safe.</summary>
 /// <param name="time">The clock.</param>
 public sealed class DatabaseAvailability(TimeProvider time)
 {
@@ -13,9 +13,25 @@ public sealed class DatabaseAvailability(TimeProvider time)
     private TaskCompletionSource? _nextReport;
     private long? _recoveredAt;
     private volatile bool _isDown;
+    private long _leadsUntil = long.MaxValue;
 
     /// <summary>Whether the latest heartbeat found the database unreachable or read-only.</summary>
     public bool IsDown => _isDown;
+
+    /// <summary>
+    /// Whether this process acts as a cluster's leader, although another one may have replaced it while it was paused or cut off. Its state may then lack
+    /// tasks, files and tokens that exist.
+    /// </summary>
+    public bool MayBeReplaced => time.GetTimestamp() >= Volatile.Read(ref _leadsUntil);
+
+    /// <summary>Records that no other process can become the leader for a period.</summary>
+    /// <param name="checkedAt">The timestamp at which the check began. Its reply may have waited while this process was paused.</param>
+    /// <param name="period">The period, which is zero after a failed check.</param>
+    public void ReportLeadership(long checkedAt, TimeSpan period) =>
+        Volatile.Write(ref _leadsUntil, checkedAt + (long)(period.TotalSeconds * time.TimestampFrequency));
+
+    /// <summary>Records that this process does not act as the leader.</summary>
+    public void ClearLeadership() => Volatile.Write(ref _leadsUntil, long.MaxValue);
 
     /// <summary>Records the outcome of a heartbeat.</summary>
     public void Report(bool isDown)

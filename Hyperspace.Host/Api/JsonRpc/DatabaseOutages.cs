@@ -27,11 +27,28 @@ internal static class DatabaseOutages
         }
     }
 
-    /// <summary>Returns whether an error is the result of an outage. An actor that waits for its journal times out, and one that has lost it stops.</summary>
+    /// <summary>Rejects a request that only the leader may acknowledge, while another process may be the leader.</summary>
+    /// <exception cref="JsonRpcException">The request must not start.</exception>
+    public static void RequireLeadership(this DatabaseAvailability? database)
+    {
+        if (database is { MayBeReplaced: true })
+        {
+            throw JsonRpcException.FromRefusal(Unstarted);
+        }
+    }
+
+    /// <summary>Returns whether an error is the result of an outage.</summary>
     public static async Task<bool> HasCausedAsync(this DatabaseAvailability? database, string? code) =>
-        database is not null
-        && code is ErrorCodes.JournalFailed or ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.Internal
-        && await database.ExplainsFailureAsync();
+        code switch
+        {
+            // A client treats these as final, but the new leader may have the item.
+            ErrorCodes.NotFound or ErrorCodes.SessionNotFound or ErrorCodes.ToolNotFound => database is { MayBeReplaced: true },
+
+            // An actor that waits for its journal times out, and one that has lost it stops.
+            ErrorCodes.JournalFailed or ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.Internal => database is not null
+                && await database.ExplainsFailureAsync(),
+            _ => false,
+        };
 
     /// <summary>Returns the outage's error in place of one that it has caused.</summary>
     public static async Task<JsonRpcException> ExplainAsync(this DatabaseAvailability? database, JsonRpcException error) =>

@@ -4,6 +4,7 @@ using Akka.Event;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Schemas;
@@ -19,8 +20,15 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files, SalesCheck sales)
-    : IApiMethods
+internal sealed class WorkerMethods(
+    PeerActors actors,
+    ActorSystem system,
+    IPeerDirectory directory,
+    TaskPlaybooks playbooks,
+    FileStore files,
+    SalesCheck sales,
+    PeerOptions options
+) : IApiMethods
 {
     private const int DefaultConcurrency = 1;
 
@@ -184,8 +192,12 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             TokenId = TokenId,
         };
 
-    private async Task<string> ReportAsync(object report, CancellationToken cancellationToken) =>
-        (await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId;
+    private async Task<string> ReportAsync(object report, CancellationToken cancellationToken)
+    {
+        // A program discards an acknowledged result, for which the new leader may be waiting.
+        DatabaseOutages.RequireLeadership(options.Database?.Status.Availability);
+        return (await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId;
+    }
 
     /// <summary>Relays the work of one queue to one connected program.</summary>
     private sealed class WorkerRelay : HandlerActor

@@ -82,6 +82,11 @@ public sealed class OutageTests(PostgresServer server)
             answering = client.CallAsync(new RecursiveAnswer(asked.TaskId, "Oslo"));
             var refused = await Assert.ThrowsAsync<CommandException>(cluster.Leader.BeginAsync);
             Assert.Equal((DatabaseOutages.Message, true), (refused.Message, refused.IsUnavailable));
+
+            // Another process may lead by now, and await this result.
+            await Eventually.TrueAsync(() => database.MayBeReplaced);
+            using var api = Hyperspace.Host.Api.ApiClient.ForDataDirectory(cluster.Leader.Process.Services.GetRequiredService<PeerOptions>().DataDirectory);
+            Assert.True((await Assert.ThrowsAsync<CommandException>(() => api.CallAsync(new RecursiveFail("work_1", "Failed.")))).IsUnavailable);
         }
         finally
         {

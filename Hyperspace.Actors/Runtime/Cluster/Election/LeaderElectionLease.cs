@@ -29,6 +29,9 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     // The leader sends a heartbeat twice a second unless it hangs.
     private static readonly TimeSpan LeaderHeartbeatTimeout = TimeSpan.FromSeconds(10);
 
+    // Ends before a follower can depose the leader.
+    private static readonly TimeSpan CertainLeadership = LeaderHeartbeatTimeout - HeartbeatInterval;
+
     // After a database outage, the previous leader has this long to reacquire the lock.
     private static readonly TimeSpan LeaderReconnectGracePeriod = TimeSpan.FromSeconds(3);
 
@@ -82,6 +85,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     )
     {
         var lease = new LeaderElectionLease(database, time);
+        database.Status.Availability.ClearLeadership();
         try
         {
             var first = PostgresConnection.BuildConnectionString(database.Url, isPooled: false, FirstConnectionSeconds);
@@ -230,7 +234,22 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             await HeartbeatTable.TerminateStaleWritersAsync(connection, cancellationToken).ConfigureAwait(false);
         }
 
+        await HeartbeatAsLeaderAsync(connection, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task HeartbeatAsLeaderAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        var sentAt = RealTime.Clock.GetTimestamp();
         await HeartbeatTable.HeartbeatAsync(connection, _instanceId, isLeader: true, _database.Status, cancellationToken).ConfigureAwait(false);
+        ReportLeadership(sentAt, CertainLeadership);
+    }
+
+    private void ReportLeadership(long checkedAt, TimeSpan period)
+    {
+        if (_database.Cluster is not null)
+        {
+            _database.Status.Availability.ReportLeadership(checkedAt, period);
+        }
     }
 
     /// <summary>
@@ -290,7 +309,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 return await ReacquireAsync(_stop.Token).ConfigureAwait(false);
             }
 
-            await HeartbeatTable.HeartbeatAsync(connection, _instanceId, isLeader: true, _database.Status, _stop.Token).ConfigureAwait(false);
+            await HeartbeatAsLeaderAsync(connection, _stop.Token).ConfigureAwait(false);
             await HybridClockTable.HeartbeatAsync(connection, _time, _stop.Token).ConfigureAwait(false);
             if (_database.Status.OwnLeaderEntry is not null)
             {
@@ -300,6 +319,10 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))
         {
             ReportFailure(e);
+
+            // The lock ends with the connection. A full disk also keeps every follower from beginning a term.
+            var isDiskFull = e is PostgresException { SqlState: PostgresErrorCodes.DiskFull };
+            ReportLeadership(RealTime.Clock.GetTimestamp(), isDiskFull ? CertainLeadership : TimeSpan.Zero);
 
             // The server can return any error during its own restart or failover. Use a new connection for the next heartbeat.
             await CloseAsync().ConfigureAwait(false);
