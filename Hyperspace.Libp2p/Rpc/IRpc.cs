@@ -79,6 +79,9 @@ public sealed class RpcException(RpcStatus status, string message, Exception? in
 
     /// <summary>Whether the remote peer did not read the request, because too many calls were running. The request can be repeated later.</summary>
     public bool IsBusy { get; init; }
+
+    /// <summary>Whether the remote peer sent this error, so that it is running and reachable.</summary>
+    public bool IsFromPeer { get; init; }
 }
 
 /// <summary>Direct calls between peers using length-prefixed protobuf frames. Supports unary and server-streaming calls, deadlines and cancellation.</summary>

@@ -136,7 +136,7 @@ internal static class RpcFrames
     public static RpcException ToException(Error error)
     {
         var status = Enum.IsDefined((RpcStatus)error.Status) ? (RpcStatus)error.Status : RpcStatus.Internal;
-        return new RpcException(status, Truncate(error.Message)) { IsBusy = error.Busy };
+        return new RpcException(status, Truncate(error.Message)) { IsBusy = error.Busy, IsFromPeer = true };
     }
 
     private static string Truncate(string message) => message.Length <= MaxErrorLength ? message : message[..MaxErrorLength];

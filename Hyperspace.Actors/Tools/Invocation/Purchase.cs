@@ -28,6 +28,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     private ByteString? _voucherReceipt;
     private bool _isConfirmed;
     private bool _isVoucherNew;
+    private bool _isPostponed;
     private bool _mayRefer = true;
 
     public ChannelKey Channel { get; } = new(seller.ToString(), currency);
@@ -61,6 +62,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
     /// <summary>Whether the transport has found the seller unresponsive, so that another request would only wait again.</summary>
     public bool IsSellerLost => IsInterrupted && services.Peer.Switch.IsUnresponsive(seller);
+
+    /// <summary>Whether the seller is still connected, but could not decide the last request, as while its database is unavailable.</summary>
+    public bool IsPostponed => _isPostponed && (services.Peer.Switch.ConnectedPeers.Contains(seller) || services.Peer.Switch.LimitedPeers.Contains(seller));
 
     /// <summary>Whether a limit such as the relay cap stopped any request so far, so that a repeat would be stopped too.</summary>
     public bool IsCapped { get; private set; }
@@ -112,6 +116,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         var frames = SendAsync(method, request, deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
         await using var disposal = frames.ConfigureAwait(false);
         IsInterrupted = false;
+        _isPostponed = false;
         while (true)
         {
             var frame = new T();
@@ -128,11 +133,13 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             {
                 Failure = ToRefusal(e) with { IsUnsent = isCanceled || (IsUnread(e) && !hasFrames) };
                 IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable } or RpcException { IsBusy: true };
+                _isPostponed = e is RpcException { Status: RpcStatus.Unavailable, IsFromPeer: true };
                 IsCapped |= Failure.Code == ErrorCodes.RateLimited && e is not RpcException { IsBusy: true };
                 yield break;
             }
 
             hasFrames = true;
+            _isPostponed = frame is ToolInvocationFrame { Refused.Code: ErrorCodes.JournalFailed };
             FollowReferral(request, frame);
             yield return frame;
         }

@@ -30,6 +30,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     private const int MaxRefusalCodeLength = 64;
     private const int MaxRefusalLength = 2000;
     private static readonly TimeSpan ResumeBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PostponedRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(3);
 
     // With these codes, the voucher was not examined or was invalid. After any other refusal, only the payee's channel knows the outcome.
@@ -150,6 +151,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var payment = await _settlement.ConfigureAwait(false);
+        while (payment is null && MayAwaitSeller(purchase) && await PauseAsync(PostponedRetryDelay).ConfigureAwait(false))
+        {
+            payment = await purchase.SettleAsync(PaymentOutcome.Unknown).ConfigureAwait(false);
+        }
+
         var isOpeningRefused = purchase.First?.Opening is not null && _receipt is null && answer?.Refused?.Code == ErrorCodes.ChannelNotFound;
         if (isFirst && isOpeningRefused)
         {
@@ -584,11 +590,32 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         ToolInvocationFrame? answer = null;
         for (var attempt = 0; answer is null && attempt < attempts && purchase.IsInterrupted; attempt++)
         {
-            await Task.Delay(ResumeBackoff * attempt, Services.Peer.Time, Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await PauseAsync(ResumeBackoff * attempt).ConfigureAwait(false);
+            answer = await SendAsync(purchase).ConfigureAwait(false);
+        }
+
+        while (
+            answer is null
+            && attempts > 0
+            && purchase.First is not null
+            && MayAwaitSeller(purchase)
+            && await PauseAsync(PostponedRetryDelay).ConfigureAwait(false)
+        )
+        {
             answer = await SendAsync(purchase).ConfigureAwait(false);
         }
 
         return answer;
+    }
+
+    // A task repeats its own calls, and a fallback has another provider.
+    private bool MayAwaitSeller(Purchase purchase) => purchase.IsPostponed && Command.Waiting == CallWaiting.WhileBusyOrAbsent;
+
+    /// <summary>Waits for a time. Returns false if the call has timed out or was aborted.</summary>
+    private async Task<bool> PauseAsync(TimeSpan delay)
+    {
+        await Task.Delay(delay, Services.Peer.Time, Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !Deadline.IsCancellationRequested;
     }
 
     private ToolInvocation CreateRequest(Purchase purchase) =>
