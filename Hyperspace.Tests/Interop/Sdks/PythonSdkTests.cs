@@ -22,6 +22,7 @@ public class PythonSdkTests
     [InlineData("test_silence")]
     [InlineData("test_running_task")]
     [InlineData("test_streams")]
+    [InlineData("test_connections")]
     [InlineData("test_real_peers.RealPeers")]
     [InlineData("test_interrupts")]
     [InlineData("test_exits")]

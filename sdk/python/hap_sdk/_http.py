@@ -1,4 +1,4 @@
-"""Minimal HTTP encoding and parsing for the API, with one call per connection. This module does no I/O."""
+"""Minimal HTTP encoding and parsing for the API. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import hashlib
 import hmac
 import io
 import json
+import re
 import secrets
 import socket
 import ssl
@@ -48,6 +49,11 @@ class Address:
     def tls(self) -> Optional[ssl.SSLContext]:
         """The settings that verify a remote peer's certificate, or None for a local API."""
         return _default_tls() if self.is_remote else None
+
+    @property
+    def listener(self) -> Tuple[object, ...]:
+        """The identity of what a connection has proved. Calls with the same value can use the same connection."""
+        return self.host, self.port, self.socket_path, self.is_remote, self.token
 
     def __str__(self) -> str:
         return f"{'https' if self.is_remote else 'http'}://{self.host}:{self.port}{self.path}"
@@ -142,7 +148,7 @@ class Challenge:
 
 
 def call(address: Address, body: bytes) -> bytes:
-    """Encode a request that expects a single JSON response."""
+    """Encode a request that expects a single JSON response, and leaves its connection open."""
     return _post(address, body, "1.1", "application/json")
 
 
@@ -154,7 +160,8 @@ def streamed_call(address: Address, body: bytes) -> bytes:
 def upload(address: Address, name: Optional[str], mime_type: Optional[str], size: Optional[int]) -> bytes:
     """Encode the head of an upload. Its body waits for the peer's consent, and is chunked if its size is unknown."""
     query = urlencode({"name": name or "", "mimeType": mime_type or ""}, errors="replace")
-    return _head(address, "PUT", f"files?{query}", "1.1", ["Expect: 100-continue", "Transfer-Encoding: chunked" if size is None else f"Content-Length: {size}"])
+    framing = "Transfer-Encoding: chunked" if size is None else f"Content-Length: {size}"
+    return _head(address, "PUT", f"files?{query}", "1.1", ["Expect: 100-continue", framing, "Connection: close"])
 
 
 def download(address: Address, digest: str, offset: int) -> bytes:
@@ -175,9 +182,63 @@ def _head(address: Address, method: str, path: str, version: str, headers: List[
         f"Hyperspace-Project: {quote(address.project, errors='replace')}",
         f"Hyperspace-Client: {address.client}",
         *headers,
-        "Connection: close",
     ]
     return "\r\n".join([*lines, "", ""]).encode("latin-1")
+
+
+class CallResponse:
+    """Collects the response to a call, and finds its end without waiting for the connection to close."""
+
+    _HEAD = re.compile(rb"(?:HTTP/1\.1 100 .*?\r\n\r\n)*(HTTP/1\.\d (?!100).*?\r\n)\r\n", re.DOTALL)
+    _LENGTH = re.compile(rb"\ncontent-length:[ \t]*(\d{1,18})[ \t]*\r")
+    _CHUNKED = re.compile(rb"\ntransfer-encoding:[ \t]*chunked")
+    _CLOSE = re.compile(rb"\nconnection:[^\r]*close")
+    _CHUNK = re.compile(rb"([0-9a-fA-F]{1,15})[^\r]*\r\n")
+
+    def __init__(self) -> None:
+        self.received = bytearray()
+        self._head = b""
+        self._body_start = self._next_chunk = 0
+        self._end: Optional[int] = None
+
+    def add(self, part: bytes) -> bool:
+        """Append received bytes, and return whether the response is complete."""
+        self.received += part
+        if not self._head and (found := self._HEAD.match(self.received)):
+            self._head, self._body_start = bytes(found[1]).lower(), found.end()
+            if self._CHUNKED.search(self._head):
+                self._next_chunk = self._body_start
+            elif length := self._LENGTH.search(self._head):
+                self._end = self._body_start + int(length[1])
+        if self._next_chunk:
+            self._skip_chunks()
+        return self._end is not None and len(self.received) >= self._end
+
+    @property
+    def keeps_connection(self) -> bool:
+        """Whether the call has succeeded, and another one can follow it."""
+        return self._is_whole_success() and not self._CLOSE.search(self._head)
+
+    def read(self, address: Address) -> bytes:
+        """Return the body. Raises an error unless the response is complete and has status 200."""
+        # Parsing the headers with http.client takes longer than the peer needs for a simple call.
+        if self._is_whole_success() and not self._next_chunk:
+            return bytes(self.received[self._body_start :])
+        response, content = parse_response(bytes(self.received))
+        check(address, response, content)
+        return content
+
+    def _is_whole_success(self) -> bool:
+        return self._end == len(self.received) and self._head.startswith(b"http/1.1 200")
+
+    def _skip_chunks(self) -> None:
+        while chunk := self._CHUNK.match(self.received, self._next_chunk):
+            size = int(chunk[1], 16)
+            if size == 0:
+                trailer_end = self.received.find(b"\r\n\r\n", chunk.end() - 2)
+                self._end = trailer_end + 4 if trailer_end >= 0 else None
+                return
+            self._next_chunk = chunk.end() + size + 2
 
 
 class _Received:

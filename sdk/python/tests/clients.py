@@ -17,6 +17,7 @@ class WithAsyncClient(unittest.TestCase):
     def setUp(self) -> None:
         self.loop = asyncio.new_event_loop()
         self.addCleanup(self.loop.close)
+        self.addCleanup(lambda: self.loop.run_until_complete(self.loop.shutdown_asyncgens()))
         self.peer = FakePeer()
         self.addCleanup(self.peer.close)
         self.client = self.new_client()

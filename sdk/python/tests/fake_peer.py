@@ -5,9 +5,11 @@ from __future__ import annotations
 import hashlib
 import hmac
 import json
+import socket
 import ssl
 import tempfile
 import threading
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional
@@ -24,6 +26,8 @@ class FakePeer:
         self.directory = directory or Path(self._temporary.name if self._temporary else "")
         self.responses: Dict[str, Any] = {}
         self.calls: List[Dict[str, Any]] = []
+        self.connections: List[socket.socket] = []
+        self.proofs = 0
         self.start()
 
     def start(self) -> None:
@@ -51,6 +55,13 @@ class FakePeer:
         self._server.shutdown()
         self._thread.join()
         self._server.server_close()
+        self.disconnect()
+
+    def disconnect(self) -> None:
+        """Close every connection."""
+        for connection in self.connections:
+            with suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
         self.stop()
@@ -73,8 +84,14 @@ class FakePeer:
 class _Handler(BaseHTTPRequestHandler):
     owner: FakePeer
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def setup(self) -> None:
+        super().setup()
+        self.owner.connections.append(self.connection)
 
     def do_GET(self) -> None:
+        self.owner.proofs += 1
         message = f"127.0.0.1:{self.connection.getsockname()[1]} {parse_qs(self.path)['nonce'][0]}"
         self.send_response(204)
         self.send_header("Hyperspace-Proof", hmac.new(hashlib.sha256(TOKEN.encode()).digest(), message.encode(), "sha256").hexdigest())

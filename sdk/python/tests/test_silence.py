@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import ssl
 import subprocess
 import time
@@ -10,6 +9,7 @@ from typing import Any
 from unittest.mock import patch
 
 from hap_sdk import HAPError
+from hap_sdk._async import io
 from hap_sdk._http import Silence
 
 from . import clients
@@ -58,7 +58,7 @@ class AsyncSilenceTests(clients.WithAsyncClient):
         self.assertEqual(1, len(self.peer.calls))
 
     def test_call_is_repeated_if_its_connection_ends_right_after_the_handshake(self) -> None:
-        open_connection, opened = asyncio.open_connection, []
+        open_connection, opened = io._open_streams, []
 
         async def open_and_lose_the_second(*args: Any, **options: Any) -> Any:
             reader, writer = await open_connection(*args, **options)
@@ -70,7 +70,7 @@ class AsyncSilenceTests(clients.WithAsyncClient):
 
         self.peer.responses["node.info"] = beat(1, b'{"result":{"peerId":"p"}}')
         client = self.connect_remotely()
-        with patch("asyncio.open_connection", open_and_lose_the_second):
+        with patch.object(io, "_open_streams", open_and_lose_the_second):
             self.assertEqual(["p", "p"], [self.wait_for(client.node.info()).peer_id for _ in range(2)])
 
     def test_large_request_has_more_time(self) -> None:
@@ -82,6 +82,20 @@ class AsyncSilenceTests(clients.WithAsyncClient):
         self.peer.responses["recursive.plan"] = in_sequence(away, error(-32024, "Full disk.", code="JOURNAL_FAILED"))
         with self.assertRaisesRegex(HAPError, "JOURNAL_FAILED.*Full disk"):
             self.wait_for(self.client.recursive.plan("a"))
+
+    @patch("hap_sdk._async.calls._CONNECT_TIMEOUT", 0)
+    @patch("hap_sdk._sync.calls._CONNECT_TIMEOUT", 0)
+    def test_upload_outlasts_attempts_at_a_frozen_process_unless_the_client_has_a_timeout(self) -> None:
+        statuses = [504, 503, 200, 504]
+
+        def upload(handler: Any) -> None:
+            handler.rfile.read(4)
+            handler.send(statuses.pop(0), b'{"$file":"a","size":4}')
+
+        with patch("tests.fake_peer._Handler.do_PUT", upload, create=True):
+            self.assertEqual(4, self.wait_for(self.client.files.upload(b"abcd")).size)
+            with self.assertRaisesRegex(HAPError, "CONNECTION_LOST"):
+                self.wait_for(self.new_client(connect_timeout=0).files.upload(b"abcd"))
 
     def test_answer_names_its_question_and_is_repeated(self) -> None:
         self.peer.responses["recursive.get"] = {"questions": [{"stepId": "s", "round": 2}]}

@@ -250,11 +250,11 @@ class Caller:
                 _log.warning("Failed to refresh the trace of session %s: %s", session.id, error)
                 session._version = version
 
-    async def with_retries(self, send: Callable[[Address], Awaitable[T]], is_retryable: bool, timeout: Optional[float] = None) -> T:
+    async def with_retries(self, send: Callable[[Address], Awaitable[T]], is_retryable: bool, timeout: Optional[float] = None, is_transfer: bool = False) -> T:
         """Run ``send`` against the peer. Waits while the peer starts, and retries only if nothing can be executed or paid twice."""
         started, backoff = time.monotonic(), _INITIAL_BACKOFF
         failing_since: Optional[float] = None
-        may_have_run = was_busy = False
+        may_have_run = was_busy = is_patient = False
         while True:
             sent_at = time.monotonic()
             try:
@@ -273,10 +273,13 @@ class Caller:
             now, is_busy = time.monotonic(), error.code == "RATE_LIMITED"
             may_have_run |= error.was_sent
             self.expects_peer |= error.was_sent
+            # Each attempt that a balancer sends to a frozen process uses up half of the usual time.
+            is_patient |= is_transfer and error.is_unanswered
             was_stable = error.was_sent and not error.is_unanswered and now - sent_at >= _MIN_STABLE_CONNECTION
             if failing_since is None or was_busy != is_busy or was_stable:
                 failing_since, backoff, was_busy = now, _INITIAL_BACKOFF, is_busy
-            if (may_have_run and not is_retryable) or now - failing_since >= self._prepare_retry(error) or (timeout is not None and now - started > timeout):
+            is_late = timeout is not None and now - started > timeout
+            if (may_have_run and not is_retryable) or now - failing_since >= self._prepare_retry(error, is_patient) or is_late:
                 raise NoResponse(error.advice, was_sent=True) if may_have_run and not error.was_sent else error
             await sleep(backoff)
             backoff = min(2 * backoff, _MAX_BACKOFF)
@@ -286,7 +289,7 @@ class Caller:
         if self._program is not None:
             self._program.mark_ready()
 
-    def _prepare_retry(self, error: NoResponse) -> float:
+    def _prepare_retry(self, error: NoResponse, is_patient: bool) -> float:
         """Start the peer if the client may, and return the time in seconds for which a request waits after this failure."""
         if error.code == "RATE_LIMITED":
             return _BUSY_TIMEOUT
@@ -298,6 +301,8 @@ class Caller:
             return 0
         if self._connect_timeout is not None:
             return self._connect_timeout
+        if is_patient:
+            return _BUSY_TIMEOUT
         if self.expects_peer or error.is_starting:
             return _CONNECT_TIMEOUT
         return _STALE_ADDRESS_TIMEOUT if error.was_running else 0

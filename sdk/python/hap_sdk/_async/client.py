@@ -11,7 +11,7 @@ from .._http import Address
 from .._interrupts import listen_for_interrupts
 from .._peer import DataDirectory, PeerProcess, working_folder
 from .calls import Budget, Caller
-from .io import sleep
+from .io import get_pool, sleep
 from .methods import Api
 
 _STOP_TIMEOUT = 30.0
@@ -81,10 +81,11 @@ class HAPClient(Api):
         return await self._caller.call(method, params or {})
 
     async def close(self) -> None:
-        """Close the offers and workers, end the default session, and stop the peer if this client started it."""
+        """Close the offers and workers, end the default session, close idle connections, and stop the peer if this client started it."""
         try:
             await self._caller.close()
         finally:
+            (await get_pool()).clear()
             await self._stop_peer()
 
     async def _stop_peer(self) -> None:

@@ -1,4 +1,4 @@
-"""HTTP request and response exchanges, with one connection per call."""
+"""HTTP request and response exchanges. Calls share kept connections, and each stream or file has a connection of its own."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .. import _http as http
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import connect_unix
-from .io import Connection, run_handler
+from .io import Connection, get_pool, run_handler
 
 _MAX_RESPONSE_BYTES = 256 << 20
 _MAX_PROOF_BYTES = 4096
@@ -18,26 +18,30 @@ _YEAR = 365 * 24 * 3600.0
 
 async def send_request(address: Address, body: bytes, timeout: float) -> bytes:
     """Send a request and return the response body."""
-    connection = await _connect(address, timeout)
-    received = bytearray()
+    pool = await get_pool()
+    if connection := pool.take(address.listener):
+        connection.set_timeout(timeout)
+    else:
+        connection = await _connect(address, timeout)
+    response, is_kept = http.CallResponse(), False
     try:
+        # A request that fails on a kept connection may have run, so only the caller decides whether to repeat it.
         await connection.write(http.call(address, body))
-        while True:
-            part = await connection.read()
-            if not part:
-                break
-            received += part
-            if len(received) > _MAX_RESPONSE_BYTES:
+        while (part := await connection.read()) and not response.add(part):
+            if len(response.received) > _MAX_RESPONSE_BYTES:
                 raise HAPError("REFUSED", f"The response exceeds {_MAX_RESPONSE_BYTES} bytes.")
+        is_kept = response.keeps_connection
     except TimeoutError:
         raise HAPError("CONNECTION_LOST", f"The call timed out after {timeout:g} s. It may have been executed.") from None
     except OSError as error:
-        raise _lost(error, is_answered=bool(received)) from error
+        raise _lost(error, is_answered=bool(response.received)) from error
     finally:
-        connection.close()
-    response, content = http.parse_response(bytes(received))
-    http.check(address, response, content)
-    return content
+        if is_kept:
+            connection.set_timeout(None)
+            pool.keep(address.listener, connection)
+        else:
+            connection.close()
+    return response.read(address)
 
 
 async def send_file(address: Address, name: Optional[str], mime_type: Optional[str], size: Optional[int], pieces: Iterator[bytes]) -> bytes:

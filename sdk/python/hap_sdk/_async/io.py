@@ -12,9 +12,10 @@ from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from contextvars import ContextVar, copy_context
 from threading import Thread, current_thread
-from typing import Any, Awaitable, Callable, Coroutine, Generator, Iterable, Optional, Tuple, TypeVar
+from typing import Any, AsyncGenerator, Awaitable, Callable, Coroutine, Dict, Generator, Iterable, Optional, Tuple, TypeVar
 
 from .._http import Silence, Silent
+from .._pool import Pool, is_readable
 
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
@@ -139,6 +140,17 @@ def repeat(function: Callable[[], Awaitable[None]], delays: Iterable[float]) -> 
     return BackgroundTask(run).cancel
 
 
+class _Writer(asyncio.StreamWriter):
+    def __del__(self) -> None:
+        """Leave the socket to its transport. The base class would use an event loop that may be closed, or belong to the parent of a fork."""
+
+
+async def _open_streams(*address: Any, **options: Any) -> Tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
+    transport, protocol = await loop.create_connection(lambda: asyncio.StreamReaderProtocol(reader), *address, **options)
+    return reader, _Writer(transport, protocol, reader, loop)
+
+
 class Connection:
     """A connection with one deadline for all operations. Raises TimeoutError after the deadline, and Silent if a peer behind TLS is silent."""
 
@@ -147,21 +159,33 @@ class Connection:
         self._failure: Optional[OSError] = None
         self.pending_bytes = 0
         """The number of bytes that the peer must receive or load before it sends more."""
-        # Avoid asyncio.wait_for: before Python 3.12, it loses a cancellation that arrives just as the awaited operation completes.
-        self._deadline = asyncio.get_running_loop().call_later(timeout, self._abort, TimeoutError())
+        self._deadline: Optional[asyncio.TimerHandle] = None
+        self.set_timeout(timeout)
 
     @classmethod
     async def open(cls, connected: Optional[socket.socket], host: str, port: int, tls: Optional[ssl.SSLContext], timeout: float) -> Connection:
         """Use a connected socket, or else connect to the port."""
         if connected:
-            return cls(*await asyncio.open_connection(sock=connected), timeout, has_heartbeats=False)
-        opening = asyncio.ensure_future(asyncio.open_connection(host, port, ssl=tls))
+            return cls(*await _open_streams(sock=connected), timeout, has_heartbeats=False)
+        opening = asyncio.ensure_future(_open_streams(host, port, ssl=tls))
         try:
             if not (await asyncio.wait([opening], timeout=_DIAL_TIMEOUT))[0]:
                 raise TimeoutError
             return cls(*opening.result(), timeout, has_heartbeats=tls is not None)
         finally:
             opening.cancel()
+
+    def set_timeout(self, timeout: Optional[float]) -> None:
+        """Replace the deadline with one after a time in seconds, or with none."""
+        if self._deadline:
+            self._deadline.cancel()
+        # Avoid asyncio.wait_for: before Python 3.12, it loses a cancellation that arrives just as the awaited operation completes.
+        self._deadline = None if timeout is None else asyncio.get_running_loop().call_later(timeout, self._abort, TimeoutError())
+
+    def is_quiet(self) -> bool:
+        """Return whether the connection is open and its other end has not closed it, even while the event loop was blocked."""
+        connected = None if self._writer.is_closing() else self._writer.get_extra_info("socket")
+        return connected is not None and not is_readable(connected)
 
     def raw_socket(self) -> Any:
         connected = self._writer.get_extra_info("socket")
@@ -187,8 +211,11 @@ class Connection:
         return data
 
     def close(self) -> None:
-        self._deadline.cancel()
-        self._writer.close()
+        self.set_timeout(None)
+        # A forked child may hold the socket too, which would hide a plain close from the peer. The sockets of uvloop raise TypeError.
+        with suppress(OSError, TypeError):
+            self.raw_socket().shutdown(socket.SHUT_RDWR)
+        self._writer.transport.abort()
 
     async def _wait_for_peer(self, operation: Awaitable[T]) -> T:
         loop, silence = asyncio.get_running_loop(), Silence(self.pending_bytes)
@@ -213,3 +240,28 @@ class Connection:
     def _abort(self, failure: OSError) -> None:
         self._failure = failure
         self._writer.transport.abort()
+
+
+_pools: Dict[asyncio.AbstractEventLoop, Tuple[Pool[Connection], AsyncGenerator[None, None]]] = {}
+
+
+async def get_pool() -> Pool[Connection]:
+    """Return the idle connections of the running event loop."""
+    loop = asyncio.get_running_loop()
+    if known := _pools.get(loop):
+        return known[0]
+    for ended in [other for other in list(_pools) if other.is_closed()]:
+        _pools.pop(ended, None)
+    pool: Pool[Connection] = Pool()
+    closer = _close_with_loop(pool)
+    _pools[loop] = pool, closer
+    await closer.asend(None)
+    return pool
+
+
+async def _close_with_loop(pool: Pool[Connection]) -> AsyncGenerator[None, None]:
+    """asyncio.run closes each suspended generator before its loop, and offers no other notice of the end."""
+    try:
+        yield
+    finally:
+        pool.close()

@@ -140,7 +140,7 @@ class Transfers:
 
     async def _transfer(self, attempt: Callable[[Address], Awaitable[T]]) -> T:
         try:
-            return await self._caller.with_retries(attempt, is_retryable=True)
+            return await self._caller.with_retries(attempt, is_retryable=True, is_transfer=True)
         except NoResponse as error:
             raise HAPError(error.code, error.advice) from error.__cause__
 

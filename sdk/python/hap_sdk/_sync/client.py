@@ -12,7 +12,7 @@ from .._http import Address
 from .._interrupts import listen_for_interrupts
 from .._peer import DataDirectory, PeerProcess, working_folder
 from .calls import Budget, Caller
-from .io import sleep
+from .io import get_pool, sleep
 from .methods import Api
 
 _STOP_TIMEOUT = 30.0
@@ -82,10 +82,11 @@ class SyncHAPClient(Api):
         return self._caller.call(method, params or {})
 
     def close(self) -> None:
-        """Close the offers and workers, end the default session, and stop the peer if this client started it."""
+        """Close the offers and workers, end the default session, close idle connections, and stop the peer if this client started it."""
         try:
             self._caller.close()
         finally:
+            (get_pool()).clear()
             self._stop_peer()
 
     def _stop_peer(self) -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import atexit
 import inspect
+import math
 import socket
 import ssl
 import threading
@@ -12,6 +14,7 @@ from typing import Any, Callable, Iterable, Optional, TypeVar
 
 from .. import _interrupts
 from .._http import Silence
+from .._pool import Pool, is_readable
 
 Semaphore = threading.Semaphore
 watch_interrupts = _interrupts.watch
@@ -130,6 +133,14 @@ class Connection:
             # socket.timeout is an alias of TimeoutError only from Python 3.10.
             raise TimeoutError from None
 
+    def set_timeout(self, timeout: Optional[float]) -> None:
+        """Replace the deadline with one after a time in seconds, or with none."""
+        self._deadline = math.inf if timeout is None else time.monotonic() + timeout
+
+    def is_quiet(self) -> bool:
+        """Return whether the connection is open and has received nothing since its last response."""
+        return not is_readable(self._socket)
+
     def raw_socket(self) -> Any:
         return self._socket
 
@@ -175,3 +186,12 @@ class Connection:
             if isinstance(self._socket, ssl.SSLSocket):
                 silence.count_interval()
         raise TimeoutError
+
+
+_pool: Pool[Connection] = Pool()
+atexit.register(_pool.close)
+
+
+def get_pool() -> Pool[Connection]:
+    """Return the idle connections, which all threads share."""
+    return _pool

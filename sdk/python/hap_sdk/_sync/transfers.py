@@ -141,7 +141,7 @@ class Transfers:
 
     def _transfer(self, attempt: Callable[[Address], T]) -> T:
         try:
-            return self._caller.with_retries(attempt, is_retryable=True)
+            return self._caller.with_retries(attempt, is_retryable=True, is_transfer=True)
         except NoResponse as error:
             raise HAPError(error.code, error.advice) from error.__cause__
 
