@@ -125,7 +125,7 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
     /// <exception cref="HyperspaceException">The peer refused the file or is unreachable.</exception>
     public async Task TransferAsync(FileTransfer transfer, CancellationToken cancellationToken)
     {
-        var retries = CreateRetries(timeout: null);
+        var retries = CreateRetries(timeout: null, isTransfer: true);
         while (true)
         {
             try
@@ -145,13 +145,16 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
     public void Dispose() => transport.Dispose();
 
     // A script whose peer was never started fails at once.
-    private RetryState CreateRetries(TimeSpan? timeout) =>
+    private RetryState CreateRetries(TimeSpan? timeout, bool isTransfer = false) =>
         new(
-            failure =>
+            (failure, wasUnanswered) =>
                 timeout
                 ?? failure switch
                 {
                     AttemptFailure.Busy => BusyTimeout,
+
+                    // Each attempt that a balancer sends to a frozen process uses up half of the usual time.
+                    _ when isTransfer && wasUnanswered && options.ConnectTimeout is null => BusyTimeout,
                     _ when _hasReachedPeer || options.ConnectTimeout is not null || transport.Route != PeerRoute.DataDirectory => ConnectTimeout,
                     AttemptFailure.NoAddress => TimeSpan.Zero,
                     _ => StaleAddressTimeout,

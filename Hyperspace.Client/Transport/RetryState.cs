@@ -11,9 +11,9 @@ internal interface IRetriedRequest
 }
 
 /// <summary>Decides whether and when one request is sent again. A request that may have run is repeated only if it cannot run or pay twice.</summary>
-/// <param name="getTimeout">Returns the time for which the request waits after a kind of failure.</param>
+/// <param name="getTimeout">Returns the time for which the request waits after a kind of failure, given whether any attempt was unanswered.</param>
 /// <param name="time">The clock.</param>
-internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, TimeProvider time)
+internal sealed class RetryState(Func<AttemptFailure, bool, TimeSpan> getTimeout, TimeProvider time)
 {
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
@@ -25,6 +25,7 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
     private long? _failingSince;
     private TimeSpan _backoff = InitialBackoff;
     private bool _wasBusy;
+    private bool _wasUnanswered;
     private bool _mayHaveRun;
 
     /// <summary>Ends the current outage.</summary>
@@ -49,8 +50,9 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
 
         _wasBusy = isBusy;
         _mayHaveRun |= failure is AttemptFailure.Lost or AttemptFailure.Unanswered;
+        _wasUnanswered |= failure == AttemptFailure.Unanswered;
         _failingSince ??= time.GetTimestamp();
-        if (!call.CanRepeat(_mayHaveRun) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure))
+        if (!call.CanRepeat(_mayHaveRun) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure, _wasUnanswered))
         {
             throw CreateError(call, error);
         }

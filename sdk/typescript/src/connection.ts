@@ -216,6 +216,7 @@ export class Connection {
   async #withRetries<T>(call: Call, { signal, connectTimeoutMs }: CallOptions, send: () => Promise<T>): Promise<T> {
     let outage: { since: number; backoff: number; isBusy: boolean } | undefined
     let mayHaveRun = false
+    let wasUnanswered = false
     for (;;) {
       const sentAt = Date.now()
       try {
@@ -228,9 +229,10 @@ export class Connection {
         this.#transport.forget?.()
         this.#hasReachedPeer ||= isLost
         mayHaveRun ||= isLost
+        wasUnanswered ||= error instanceof UnansweredError
         const wasStable = isLost && !(error instanceof UnansweredError) && Date.now() - sentAt >= minStableConnectionMs
         if (outage?.isBusy !== isBusy || wasStable) outage = { since: Date.now(), backoff: initialBackoffMs, isBusy }
-        if ((mayHaveRun && !call.isRetryable) || Date.now() - outage.since >= (connectTimeoutMs ?? this.#timeoutAfter(call, error))) {
+        if ((mayHaveRun && !call.isRetryable) || Date.now() - outage.since >= (connectTimeoutMs ?? this.#timeoutAfter(call, error, wasUnanswered))) {
           if (isBusy && !mayHaveRun) throw call.createError('RATE_LIMITED', (error as Error).message)
           throw error instanceof NoAddressError && !mayHaveRun ? error : call.connectionError(new NoResponseError(mayHaveRun, error), this.#transport.remedy)
         }
@@ -241,9 +243,11 @@ export class Connection {
   }
 
   // A script whose peer was never started fails at once.
-  #timeoutAfter({ method }: Call, error: unknown): number {
+  #timeoutAfter({ method }: Call, error: unknown, wasUnanswered: boolean): number {
     if (error instanceof BusyError) return busyTimeoutMs
     if (this.#options.connectTimeoutMs !== undefined) return this.#options.connectTimeoutMs
+    // Each attempt that a balancer sends to a frozen process uses up half of the usual time.
+    if (method === 'files' && wasUnanswered) return busyTimeoutMs
     if (this.#hasReachedPeer || this.#options.url || method.endsWith('.serve')) return defaultConnectTimeoutMs
     return error instanceof NoAddressError ? 0 : staleAddressTimeoutMs
   }

@@ -3,11 +3,11 @@ import type { CallOptions } from './api.js'
 import { type Connection, readBody } from './connection.js'
 import { HyperspaceError } from './errors.js'
 import { parseJson } from './json.js'
-import { NoResponseError, type PeerRequest } from './transport.js'
+import { SilenceError } from './silence.js'
+import { NoResponseError, type PeerRequest, type Reply, UnansweredError } from './transport.js'
 
 // A stream of up to this size is held in memory, so that its upload can be repeated.
 const maxHeldBytes = 1 << 20
-const maxStalledDownloads = 3
 const maxDepth = 64
 const readStreams = new WeakSet<object>()
 const connections = new WeakMap<StoredFile, Connection>()
@@ -90,24 +90,39 @@ export class StoredFile implements FileReference {
 
 /** Yields a file's contents. After a lost connection, it continues where it stopped. */
 async function* download(connection: Connection, hash: string, responseSize: number, options: CallOptions): AsyncGenerator<Uint8Array, void> {
-  for (let [offset, stalls] = [0, 0]; ; ) {
+  for (let offset = 0; ; ) {
     const request: PeerRequest = { method: 'GET', path: `files/${encodeURIComponent(hash)}`, headers: offset ? { range: `bytes=${offset}-` } : {}, responseSize }
-    const { status, body } = await connection.transfer(options, send => send(request, options.signal))
-    // A proxy may ignore the range.
-    let position = status === 206 ? offset : 0
+    // An attempt that brings no new byte belongs to the same outage.
+    const [first, rest] = await connection.transfer(options, async send => {
+      const pieces = readFrom(await send(request, options.signal), offset)
+      return [await pieces.next(), pieces] as const
+    })
     try {
-      for await (const piece of body) {
-        const fresh = piece.subarray(offset - position)
-        position += piece.length
-        if (fresh.length === 0) continue
-        ;[offset, stalls] = [position, 0]
-        yield fresh
+      for (let piece = first; !piece.done; piece = await rest.next()) {
+        offset += piece.value.length
+        yield piece.value
       }
       return
-    } catch (cause) {
+    } catch (error) {
       options.signal?.throwIfAborted()
-      if (++stalls > maxStalledDownloads) throw new HyperspaceError('CONNECTION_LOST', 'The download keeps failing. Check the peer and any proxy.', { cause })
+      if (!(error instanceof NoResponseError)) throw error
+    } finally {
+      await rest.return()
     }
+  }
+}
+
+/** Yields a response's part of a file from an offset. Throws `NoResponseError` if the connection ends early. */
+async function* readFrom({ status, body }: Reply, offset: number): AsyncGenerator<Uint8Array, void> {
+  // A proxy may ignore the range.
+  let known = status === 206 ? 0 : offset
+  try {
+    for await (const piece of body) {
+      if (piece.length > known) yield piece.subarray(known)
+      known = Math.max(0, known - piece.length)
+    }
+  } catch (error) {
+    throw error instanceof SilenceError ? new UnansweredError(error) : new NoResponseError(true, error)
   }
 }
 

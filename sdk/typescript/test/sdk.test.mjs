@@ -367,3 +367,23 @@ for (const [bytes, intervals] of [[1, 8], [409_600, 28]]) {
     assert.equal(requests.length, 1)
   })
 }
+
+test('a transfer outlasts attempts at a frozen process and downloads that bring nothing', async t => {
+  let clock = 0
+  const reference = { $file: 'a'.repeat(64), size: 4 }
+  const frozen = () => ((clock += 35_000), new Response('', { status: 504 }))
+  const breaksAfter = (...pieces) => {
+    const pull = stream => (pieces.length > 0 ? stream.enqueue(Buffer.from(pieces.shift())) : stream.error(new Error('The connection was reset.')))
+    return () => new Response(new ReadableStream({ pull }, { highWaterMark: 0 }))
+  }
+  const upload = [frozen, frozen, frozen, () => Response.json(reference)]
+  const responses = [...upload, breaksAfter('ab'), breaksAfter(), breaksAfter('a'), breaksAfter(), () => new Response('abcd'), frozen, frozen, frozen]
+  t.mock.method(Date, 'now', () => clock)
+  t.mock.method(globalThis, 'fetch', async () => responses.shift()())
+  const connect = options => new Hyperspace({ url: 'https://127.0.0.1:1', token: 't', ...options })
+
+  const file = await connect().files.upload(Buffer.from('abcd'))
+
+  assert.equal(await file.text(), 'abcd')
+  await assert.rejects(connect({ connectTimeoutMs: 60_000 }).files.upload(Buffer.from('abcd')), { code: 'CONNECTION_LOST' })
+})
