@@ -18,6 +18,8 @@ internal sealed class BatchReport(string results, string taskType)
 {
     private const int MaxListed = 10;
 
+    private readonly Lock _counting = new();
+
     public string Results => results;
 
     public string TaskType => taskType;
@@ -90,9 +92,12 @@ internal sealed class BatchReport(string results, string taskType)
 
     public void CountReview(bool isCorrected, bool hasText, bool isAccepted)
     {
-        Corrected += isCorrected ? 1 : 0;
-        Remarked += hasText && !isCorrected ? 1 : 0;
-        Accepted += isAccepted ? 1 : 0;
+        lock (_counting)
+        {
+            Corrected += isCorrected ? 1 : 0;
+            Remarked += hasText && !isCorrected ? 1 : 0;
+            Accepted += isAccepted ? 1 : 0;
+        }
     }
 
     public void AddObstacle(int line, string reason)

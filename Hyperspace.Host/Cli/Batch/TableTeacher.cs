@@ -14,6 +14,9 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
 {
     private const int MaxListedLessons = 1000;
     private const int MaxIdleRequests = 20;
+
+    // Each rating waits for the disk, and concurrent ones share that wait.
+    private const int MaxConcurrentRatings = 16;
     private const string Mismatch = "The correction does not match the schema:";
     private const string Unused = "Your text stays in the file. To teach it, use 'hyperspace lessons add'.";
     private const string OtherInput =
@@ -51,10 +54,14 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
     {
         var shown = rows.Select(row => row.Shown?.Number).ToHashSet();
         var replaced = journal.Attempts.Where(attempt => attempt is { Answer: not null, Review: null, IsDismissed: false } && !shown.Contains(attempt.Number));
-        var limits = new ParallelOptions { MaxDegreeOfParallelism = options.AtOnce, CancellationToken = cancellationToken };
-        await Parallel.ForEachAsync(replaced.ToList(), limits, async (attempt, _) =>
-            journal.Save(await RateAsync(attempt, Review.None) with { IsDismissed = true })
-        );
+        await RateAllAsync(replaced.Select(attempt => (attempt with { IsDismissed = true }, Review.None)));
+    }
+
+    /// <summary>Sends reviews concurrently, and records each in the journal once the peer has it.</summary>
+    private Task RateAllAsync(IEnumerable<(Attempt Attempt, Review Review)> reviews)
+    {
+        var limits = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentRatings, CancellationToken = cancellationToken };
+        return Parallel.ForEachAsync(reviews.ToList(), limits, async (item, _) => journal.Save(await RateAsync(item.Attempt, item.Review)));
     }
 
     /// <summary>Sends the reviews that are new in the form, and takes over those that are new on the Review page.</summary>
@@ -88,6 +95,8 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
     private async Task<Dictionary<int, int>> RateAsync(ReviewForm form, List<BatchRow> rows)
     {
         Dictionary<int, int> editedLines = [];
+        Dictionary<int, int> lines = [];
+        List<(Attempt, Review)> changed = [];
         var inputs = rows.ToDictionary(row => row.Key);
         var edits = form.Rows.Select(row => (row.Line, row.Attempt, Edit: ReadEdit(form, row, inputs))).Where(row => row.Edit is not null);
         foreach (var copies in edits.GroupBy(row => row.Attempt!.Number))
@@ -103,11 +112,17 @@ internal sealed class TableTeacher(ApiClient api, BatchJournal journal, BatchOpt
             var isResolved = attempt!.Obstacle?.StartsWith(Mismatch, StringComparison.Ordinal) == true && FindObstacle(attempt, edit!.Review) is null;
             if (edit!.Review != (attempt.Review ?? Review.None) || isResolved)
             {
-                attempt = journal.Save(await RateAsync(attempt with { IsImported = false, Replaced = null, Overruled = null }, edit.Review));
+                changed.Add((attempt with { IsImported = false, Replaced = null, Overruled = null }, edit.Review));
                 editedLines[attempt.Number] = line;
             }
 
-            if (attempt.Obstacle is { } obstacle)
+            lines[attempt.Number] = line;
+        }
+
+        await RateAllAsync(changed);
+        foreach (var (number, line) in lines)
+        {
+            if (journal.Attempts[number].Obstacle is { } obstacle)
             {
                 report.AddObstacle(line, obstacle);
             }
