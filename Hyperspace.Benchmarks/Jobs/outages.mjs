@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { readGuideSite, startNginx } from './nginx.mjs'
 import { Testbed, kill, until } from './testbed.mjs'
 
 const faults = ['database', ...['follower', 'leader'].flatMap(role => ['frozen', 'cut-off', 'vanished'].map(kind => `${role}-${kind}`))]
@@ -67,15 +68,6 @@ function buildShops() {
   return { typescript: [process.execPath, pathOf('shop/shop.mjs'), sdk], python, 'python-sync': python, csharp: ['dotnet', join(folder, 'out/shop.dll')] }
 }
 
-async function startNginx() {
-  const guide = values.nginx ? readFileSync(values.nginx, 'utf8') : readFileSync(pathOf('../../docs/guides/cluster.md'), 'utf8').match(/```nginx\n(.*?)```/s)[1]
-  const subject = ['-subj', '/CN=peer', '-addext', 'subjectAltName=IP:127.0.0.1']
-  run('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, '-keyout', 'privkey.pem', '-out', 'fullchain.pem'], { cwd: bed.folder, stdio: 'pipe' })
-  const site = guide.replaceAll('10.0.0.', '127.0.1.')
-  writeFileSync(join(bed.folder, 'nginx.conf'), `daemon off; worker_processes 2; pid nginx.pid; events {} http { access_log off; ${site} }`)
-  await bed.spawn('nginx', 'nginx', ['-p', bed.folder, '-c', 'nginx.conf', '-e', 'stderr'], { stopSignal: 'SIGTERM' })
-}
-
 async function setUp() {
   run('ip', ['link', 'set', 'lo', 'up'])
   const shops = buildShops()
@@ -90,8 +82,8 @@ async function setUp() {
   await partner.api.recursive.serve('convert', convert, { price: buyMicro / 1e6, atOnce: 32 })
   const types = Object.keys(shops).flatMap(name => ['--task-type', name])
   const { stdout } = await bed.command(leader, 'token', 'create', 'shop', '--scope', 'provider', '--remote', '--limit', '2', ...types)
-  await startNginx()
-  const certificate = join(bed.folder, 'fullchain.pem')
+  const site = values.nginx ? readFileSync(values.nginx, 'utf8') : readGuideSite()
+  const certificate = await startNginx(bed, site.replaceAll('10.0.0.', '127.0.1.'))
   const trust = { NODE_EXTRA_CA_CERTS: certificate, SSL_CERT_FILE: certificate }
   const env = { HYPERSPACE_URL: 'https://127.0.0.1:8443', HYPERSPACE_TOKEN: stdout.trim(), PYTHONPATH: join(source, 'sdk/python'), ...trust }
   return { shops, env, partner, database, processes: [leader, ...followers] }

@@ -11,6 +11,7 @@ import { heavyScenarios } from './heavy.mjs'
 import { noteScenarios } from './notes.mjs'
 import { pathScenarios } from './paths.mjs'
 import { powerScenarios } from './power.mjs'
+import { stallScenarios } from './stalls.mjs'
 import { strangerScenarios } from './strangers.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 
@@ -281,6 +282,7 @@ export const scenarios = {
   },
 
   ...heavyScenarios({ createCircle }),
+  ...stallScenarios({ createCircle }),
   ...noteScenarios({ createCircle }),
   ...powerScenarios({ connect, createCircle, runTask, setUp }),
   'caller-failover': failOver('caller'),

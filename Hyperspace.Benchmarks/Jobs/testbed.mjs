@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
-const setupSeconds = 120
+const setupSeconds = 300
 const ledgerSeconds = 15
 const nobody = 65_534
 
