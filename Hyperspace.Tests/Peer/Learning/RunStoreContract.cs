@@ -178,6 +178,7 @@ public abstract class RunStoreContract : IDisposable
         }
 
         await store.RateAsync(Create(1).Run.Locator, [Rate(0, "ada"), Rate(1, "bob")]);
+        await store.RateAsync(Create(5).Run.Locator, [Rate(1)]);
         await store.EraseAsync(Create(2).Run.Locator);
         if (predatesTags)
         {
