@@ -1575,7 +1575,7 @@ class LessonStatistics(Record):
     held: int
     """The number of lessons that await a person."""
     conflicting: int
-    """The number of lessons that have unresolved conflicts."""
+    """The number of lessons that have unresolved conflicts, among the newest 1,000. lessons.list finds all."""
     reflection_tokens: int
     """The tokens with which models drew and audited lessons."""
 

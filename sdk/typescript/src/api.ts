@@ -3769,7 +3769,7 @@ export interface LessonStatistics {
   failures: RecurringFailure[]
   /** The number of lessons that await a person. */
   held: number
-  /** The number of lessons that have unresolved conflicts. */
+  /** The number of lessons that have unresolved conflicts, among the newest 1,000. lessons.list finds all. */
   conflicting: number
   /** The tokens with which models drew and audited lessons. */
   reflectionTokens: number
