@@ -20,8 +20,9 @@ public sealed record NodeHealth : IRequest<Health>;
 /// Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five
 /// seconds.
 /// </summary>
+/// <param name="Quick">Whether to rely on the peer's daily check of its databases, instead of reading their pages. Use it when polling.</param>
 [Method("node.diagnose", Allow.Dashboard, ResultText.Trusted), Repeatable]
-public sealed record NodeDiagnose : IRequest<Diagnosis>;
+public sealed record NodeDiagnose(bool Quick = false) : IRequest<Diagnosis>;
 
 /// <summary>Returns the disk use of each store and the retention settings.</summary>
 [Method("node.disk", Allow.Owner, ResultText.Trusted), Repeatable]

@@ -167,6 +167,21 @@ public sealed class DamagedFileTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Quick_diagnosis_reads_no_pages_until_the_daily_check_has_found_damage()
+    {
+        var peer = await Network.StartAsync("alice");
+        await peer.StopAsync();
+        peer.Disk.Damage("prices.db", FileDamage.SecondPage);
+
+        Assert.Single(Check(isQuick: false));
+        Assert.Empty(Check(isQuick: true));
+        DataIntegrity.CreateQuick(peer.DataDirectory, PeerStores.All).Check(isFull: true);
+        Assert.Single(Check(isQuick: true));
+
+        IReadOnlyList<Finding> Check(bool isQuick) => DirectoryFindings.CheckDatabases(peer.DataDirectory, PeerStores.All, isStopped: false, isQuick);
+    }
+
+    [Fact]
     public async Task Lost_version_file_does_not_repeat_the_upgrade()
     {
         var peer = await Network.StartAsync("alice");

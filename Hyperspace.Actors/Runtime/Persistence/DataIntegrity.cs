@@ -32,6 +32,9 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     /// <summary>The size up to which a start reads every page of a database, in bytes. Larger files are read in the background.</summary>
     internal long MaxStartupCheckBytes { get; init; } = 16 * 1024 * 1024;
 
+    /// <summary>Creates a checker that treats every file as large, so that its time does not grow with the data.</summary>
+    public static DataIntegrity CreateQuick(string directory, StoreManifest stores) => new(directory, stores) { MaxStartupCheckBytes = 0 };
+
     /// <summary>Returns the databases that cannot be used. The peer may be running.</summary>
     /// <param name="isFull">Whether to read every page of large files too.</param>
     /// <param name="cancellationToken">Ends the check early.</param>
@@ -93,7 +96,8 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
 
         void CheckAll()
         {
-            foreach (var damage in Check(isFull: true, cancellationToken).ToList())
+            // This marks every damaged file, so that a quick check reports it too.
+            foreach (var damage in CreateQuick(directory, stores).Check(isFull: true, cancellationToken).ToList())
             {
                 warn(damage.Message);
             }

@@ -147,15 +147,18 @@ internal static class DirectoryFindings
                 $"Keep at most {VectorStore.MaxNotes} notes, and set 'embedder' to a local model that knows their language. The default knows only English."
             );
 
-    /// <summary>Returns the unusable databases and the notices of lost data. Large files are read only if the peer is stopped.</summary>
-    public static IReadOnlyList<Finding> CheckDatabases(string directory, StoreManifest stores, bool isStopped)
+    /// <summary>
+    /// Returns the unusable databases and the notices of lost data. Large files are read only if the peer is stopped. A quick check treats all files as large.
+    /// </summary>
+    public static IReadOnlyList<Finding> CheckDatabases(string directory, StoreManifest stores, bool isStopped, bool isQuick = false)
     {
         try
         {
+            var integrity = isQuick ? DataIntegrity.CreateQuick(directory, stores) : new DataIntegrity(directory, stores);
             var notices = DataNotices.Read(directory).Select(notice => Findings.FromMessage("journals", notice, ""));
             return
             [
-                .. new DataIntegrity(directory, stores).Check(isFull: isStopped).Select(damage => Findings.FromMessage("journals", damage.Message, "")),
+                .. integrity.Check(isFull: isStopped).Select(damage => Findings.FromMessage("journals", damage.Message, "")),
                 .. notices.Select(notice => Findings.Warning(notice.Part, notice.Problem, notice.Remedy)),
             ];
         }

@@ -54,7 +54,7 @@ internal sealed class PeerDiagnosis(
     private readonly string _build = SelfProcess.IdentifyInstalledBuild();
 
     /// <summary>Runs all checks and returns the problems found.</summary>
-    public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
+    public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken, bool isQuick = false)
     {
         var faults = health.ListFaultsAsync();
         var report = storage.CreateAsync(cancellationToken);
@@ -106,7 +106,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 .. DirectoryFindings.CheckSettingsPermissions(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
-                .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
+                .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false, isQuick),
                 .. await notes,
                 await hasCopy ? Findings.Broken("keys", IdentityProbe.Problem, IdentityProbe.Remedy) : null,
                 CheckBuild(),

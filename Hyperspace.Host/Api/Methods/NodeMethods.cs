@@ -51,7 +51,7 @@ internal sealed class NodeMethods(
             ApiMethod.Create((Dto.NodeInfo _, CancellationToken _) => Task.FromResult(GetInfo())),
             ApiMethod.Create((Dto.NodeStop _, CancellationToken _) => Task.FromResult(Stop())),
             ApiMethod.Create((Dto.NodeHealth _, CancellationToken _) => health.CheckAsync()),
-            ApiMethod.Create((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.DiagnoseAsync(ct)),
+            ApiMethod.Create((Dto.NodeDiagnose request, CancellationToken ct) => diagnosis.DiagnoseAsync(ct, request.Quick)),
             ApiMethod.Create(async (Dto.NodeDisk _, CancellationToken ct) => (await storage.CreateAsync(ct)).Disk),
             ApiMethod.Create(
                 async (Dto.NodePeers _, CancellationToken ct) =>

@@ -29,7 +29,7 @@ internal static class StatusCommand
             today = $"unknown: {e.Message}";
         }
 
-        var diagnosis = await cli.CallAsync(new NodeDiagnose());
+        var diagnosis = await cli.CallAsync(new NodeDiagnose(Quick: true));
         var health = await cli.CallAsync(new NodeHealth());
         var peers = await cli.CallAsync(new NodePeers());
         var details = new Details(health, peers, today, diagnosis.Findings, diagnosis.Disk);

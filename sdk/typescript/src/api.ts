@@ -433,7 +433,7 @@ export interface Api {
     /** Connects to a peer. */
     connect(params: NodeConnectParams, options?: CallOptions): Promise<DialledPeer>
     /** Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five seconds. */
-    diagnose(params?: Record<string, never>, options?: CallOptions): Promise<Diagnosis>
+    diagnose(params?: NodeDiagnoseParams, options?: CallOptions): Promise<Diagnosis>
     /** Returns the disk use of each store and the retention settings. */
     disk(params?: Record<string, never>, options?: CallOptions): Promise<DiskUse>
     /** Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication. */
@@ -1539,6 +1539,12 @@ export interface ModelsSellParams {
 export interface NodeConnectParams {
   /** The peer's multiaddr, such as /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…. */
   multiaddr: string
+}
+
+/** The parameters of node.diagnose. */
+export interface NodeDiagnoseParams {
+  /** Whether to rely on the peer's daily check of its databases, instead of reading their pages. Use it when polling. Default: false. */
+  quick?: boolean | null | undefined
 }
 
 /** The parameters of playbook.copy. */

@@ -21,7 +21,7 @@ export const Findings = ({ of }: { of: Finding[] }) => (
 export function Health() {
   const health = useQuery(() => peer.node.health(), 0, 5000)
   // A diagnosis contacts other machines, so it repeats early only if a component's health changes.
-  const diagnosis = useQuery(() => peer.node.diagnose(), health.data?.status ?? 'ok', 60_000)
+  const diagnosis = useQuery(() => peer.node.diagnose({ quick: true }), health.data?.status ?? 'ok', 60_000)
   const info = useQuery(() => peer.node.info(), 0, 5000)
   return (
     <>

@@ -15,7 +15,7 @@ import { WorkPanel } from './work'
 export function Overview() {
   const stats = useQuery(() => peer.playbook.status({ days: 30 }).then(({ playbooks, statistics }) => ({ playbooks, ...statistics! })), 0, 30_000)
   const { held = 0, conflicting = 0 } = stats.data ?? {}
-  const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
+  const diagnosis = useQuery(() => peer.node.diagnose({ quick: true }), 0, 60_000)
   const jobs = useJobs()
   const work = useWorkProblems(jobs.data ?? [])
   const playbooks = stats.data?.playbooks ?? []

@@ -1611,10 +1611,15 @@ class NodeMethods(Methods):
         params = {"multiaddr": multiaddr}
         return await self._caller.call("node.connect", params, api.DialledPeer)
 
-    async def diagnose(self) -> api.Diagnosis:
+    async def diagnose(self, *, quick: Optional[bool] = None) -> api.Diagnosis:
         """Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and
-        blockchains. Takes up to five seconds."""
-        return await self._caller.call("node.diagnose", {}, api.Diagnosis)
+        blockchains. Takes up to five seconds.
+
+        quick: Whether to rely on the peer's daily check of its databases, instead of reading their pages. Use it when polling. Default:
+            False.
+        """
+        params = {"quick": quick}
+        return await self._caller.call("node.diagnose", params, api.Diagnosis)
 
     async def disk(self) -> api.DiskUse:
         """Returns the disk use of each store and the retention settings."""
