@@ -14,7 +14,7 @@ internal sealed record Passage(string Title, string Heading, int Line, string Te
 /// <summary>Splits documents into passages at headings and paragraph breaks.</summary>
 internal static class DocumentText
 {
-    /// <summary>The maximum length of a passage, in characters. Longer paragraphs are split, and longer lines are truncated.</summary>
+    /// <summary>The maximum length of a passage, in characters. Longer paragraphs and lines are split.</summary>
     public const int MaxPassageLength = 1500;
 
     private const int MaxHeadingLevel = 6;
@@ -41,10 +41,28 @@ internal static class DocumentText
             current.Clear();
         }
 
+        void Append(ReadOnlySpan<char> line)
+        {
+            // End a passage at a blank line once it is long enough, or at any line when it is full.
+            var full = current.Length + line.Length + 1 > MaxPassageLength;
+            var isParagraphBreak = line.IsWhiteSpace() && !fenced;
+            if (full || (isParagraphBreak && current.Length > MaxPassageLength / 2))
+            {
+                Flush();
+            }
+
+            if (current.Length == 0)
+            {
+                start = number;
+            }
+
+            current.Append(line).Append('\n');
+        }
+
         foreach (var raw in text.AsSpan().EnumerateLines())
         {
             number++;
-            var line = Truncation.GetPrefix(raw, MaxPassageLength);
+            var line = GetWholeWords(raw);
             if (line.TrimStart().StartsWith("```", StringComparison.Ordinal))
             {
                 fenced = !fenced;
@@ -60,23 +78,17 @@ internal static class DocumentText
                 }
 
                 start = number;
-                continue;
             }
-
-            // End a passage at a blank line once it is long enough, or at any line when it is full.
-            var full = current.Length + line.Length + 1 > MaxPassageLength;
-            var isParagraphBreak = line.IsWhiteSpace() && !fenced;
-            if (full || (isParagraphBreak && current.Length > MaxPassageLength / 2))
+            else
             {
-                Flush();
+                Append(line);
             }
 
-            if (current.Length == 0)
+            for (var rest = raw[line.Length..]; !rest.IsEmpty; rest = rest[line.Length..])
             {
-                start = number;
+                line = GetWholeWords(rest);
+                Append(line);
             }
-
-            current.Append(line).Append('\n');
         }
 
         Flush();
@@ -117,6 +129,19 @@ internal static class DocumentText
     public static bool IsMark(Rune rune) =>
         rune.Value is 0x200C or 0x200D
         || Rune.GetUnicodeCategory(rune) is UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark or UnicodeCategory.EnclosingMark;
+
+    /// <summary>Returns the longest start of a line that fits in a passage. It ends inside a word only if that word alone is too long.</summary>
+    private static ReadOnlySpan<char> GetWholeWords(ReadOnlySpan<char> line)
+    {
+        var prefix = Truncation.GetPrefix(line, MaxPassageLength);
+        var length = prefix.Length;
+        while (prefix.Length < line.Length && length > 0 && (char.IsLetterOrDigit(prefix[length - 1]) || char.IsSurrogate(prefix[length - 1])))
+        {
+            length--;
+        }
+
+        return length == 0 ? prefix : prefix[..length];
+    }
 
     private static string? ParseHeading(ReadOnlySpan<char> line)
     {

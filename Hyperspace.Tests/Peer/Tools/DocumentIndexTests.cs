@@ -18,6 +18,22 @@ public sealed class DocumentIndexTests : IDisposable
     public void Heading_keeps_a_hash_that_ends_a_word(string line) =>
         Assert.Equal("Using C#", Assert.Single(DocumentText.Split("a.md", $"{line}\nText.")).Heading);
 
+    [Theory]
+    [InlineData("The cat sat on the mat. ")]
+    [InlineData("quokka,wombat,")]
+    [InlineData("斑")]
+    public void Long_line_is_split_without_losing_or_cutting_a_word(string part)
+    {
+        var line = string.Concat(Enumerable.Repeat(part, 2000)) + " okapi";
+
+        var passages = DocumentText.Split("a.md", $"# Title\n{line}");
+
+        Assert.Equal(line.Replace(" ", ""), string.Concat(passages.Select(passage => passage.Text)).Replace(" ", "").Replace("\n", ""));
+        Assert.All(passages, passage => Assert.True(passage is { Line: 2, Text.Length: <= DocumentText.MaxPassageLength }));
+        Assert.True(part.Length == 1 || DocumentText.Tokenize(string.Join(' ', passages.Select(p => p.Text))).SequenceEqual(DocumentText.Tokenize(line)));
+        Assert.EndsWith("okapi", passages[^1].Text, StringComparison.Ordinal);
+    }
+
     [ThoroughFact]
     public async Task Canceled_indexing_resumes_where_it_stopped()
     {
