@@ -94,7 +94,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         Terminal.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
         Print.Lines(
             $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged or deleted by you. "
-                + $"Skipped {Skipped} diagrams and long examples."
+                + $"Skipped {Skipped} diagrams, examples or sentences that do not fit in a lesson."
         );
     }
 

@@ -23,7 +23,8 @@ internal static class NotesCommand
                 .Runs((cli, r) => cli.ShowAsync(r with { Scope = GetScope(cli) ?? r.Scope }, PrintMatches)),
             new ApiCommand<MemoryList>("list", "List your notes and those of your circles, newest first.")
                 .With(r => r.SessionId, r => r.Mine)
-                .Shows(PrintNotes),
+                .Option(r => r.Before, help: "List the notes that are older than this note, for the next page.")
+                .Runs(ListAsync),
             new ApiCommand<MemoryGet>("show", "Show a note's whole text.").Shows(PrintNote),
             new ApiCommand<MemoryForget>("delete", "Permanently delete notes from all peers. Specify one of ID, --key, --session or --all.") { yes }
                 .Argument(r => r.Id)
@@ -67,6 +68,16 @@ internal static class NotesCommand
 
         var notice = stored.Notice is null ? null : CliErrorTranslator.Translate(parsed, stored.Notice);
         Print.Fields(stored with { Notice = notice, Redacted = null });
+    }
+
+    private static async Task ListAsync(CommandContext cli, MemoryList request)
+    {
+        var notes = await cli.CallAsync(request);
+        await cli.PrintAsync(notes, PrintNotes);
+        if (!cli.IsJson && notes.Count == request.Limit && await cli.CallAsync(request with { Before = notes[^1].Id, Limit = 1 }) is [_])
+        {
+            Print.Notices($"Next page: --before {notes[^1].Id}");
+        }
     }
 
     private static void PrintNotes(IReadOnlyList<KeptMemory> notes) =>

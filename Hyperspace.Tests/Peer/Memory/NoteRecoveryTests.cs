@@ -36,6 +36,21 @@ public sealed class NoteRecoveryTests : RealTimeTest
     }
 
     [Fact]
+    public async Task List_of_more_than_a_page_names_the_next_page()
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync("memory.store", new { content = "The oldest note" });
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => peer.CallAsync("memory.store", new { content = $"Note {i}" })));
+
+        var first = await Cli.RunAsync(null, "notes", "list", "--data", peer.DataDirectory);
+        var next = await Cli.RunAsync(null, "notes", "list", "--before", first.Errors.Split("--before")[1].Trim(), "--data", peer.DataDirectory);
+
+        Assert.DoesNotContain("The oldest note", first.Output);
+        Assert.Contains("The oldest note", next.Output);
+        Assert.DoesNotContain("Next page", next.Errors);
+    }
+
+    [Fact]
     public async Task Exported_notes_are_imported_once_with_their_times_tags_and_keys()
     {
         var source = await Network.StartAsync("source");
