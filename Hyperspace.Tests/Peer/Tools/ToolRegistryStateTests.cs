@@ -210,7 +210,8 @@ public class ToolRegistryStateTests
         var attach = Attach("x", "server", "t0");
         var listed = Follow(attach, [.. Enumerable.Range(0, ToolLimits.MaxTools + 1).Select(i => $"t{i}")]);
         var decision = PersistAndReply(ToolRegistryState.Empty, attach).Decide(listed);
-        Assert.Contains("'server.t512' is not offered", Assert.Single(decision.Skipped).Message, StringComparison.Ordinal);
+        var surplus = Assert.Single(listed.ListedTools.Skip(1).Select(tool => $"server.{tool.Name}").Except(decision.Names));
+        Assert.Contains($"'{surplus}' is not offered", Assert.Single(decision.Skipped).Message, StringComparison.Ordinal);
     }
 
     [Fact]
