@@ -38,25 +38,18 @@ public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = tr
         using var node = new EvmRpc(chain, timeout);
         try
         {
-            return minBlock == 0 ? await ReadAtAsync("latest") : await NodeRetries.WhileBehindAsync(ReadAtHeadAsync, cancellationToken);
+            // A lagging server fails to read a block that it lacks, whereas its "latest" state would look valid.
+            var head = minBlock == 0 ? 0 : RpcValue.ReadUInt64(await node.InvokeAsync("eth_blockNumber", cancellationToken));
+            var block = minBlock == 0 ? "latest" : RpcValue.Format(Math.Max(head, minBlock));
+            var gas = RpcValue.ReadQuantity(await RetryAsync(() => node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), block)));
+            var tokens = await RetryAsync(() => new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, block, cancellationToken));
+            return new ChainStatus(chain.Name, null, !gas.IsZero, tokens >= MinDepositMicro) { GasWei = gas, TokenMicro = tokens };
         }
         catch (IOException e)
         {
             return new ChainStatus(chain.Name, e.Message);
         }
 
-        // A lagging server fails to read a block that it lacks, whereas its "latest" state would look valid.
-        async Task<ChainStatus> ReadAtHeadAsync()
-        {
-            var head = RpcValue.ReadUInt64(await node.InvokeAsync("eth_blockNumber", cancellationToken));
-            return await ReadAtAsync(RpcValue.Format(Math.Max(head, minBlock)));
-        }
-
-        async Task<ChainStatus> ReadAtAsync(string block)
-        {
-            var gas = RpcValue.ReadQuantity(await node.InvokeAsync("eth_getBalance", cancellationToken, Hex.Encode(wallet.Span), block));
-            var tokens = await new EvmChainReader(chain, node).GetTokenBalanceAsync(wallet, block, cancellationToken);
-            return new ChainStatus(chain.Name, null, !gas.IsZero, tokens >= MinDepositMicro) { GasWei = gas, TokenMicro = tokens };
-        }
+        Task<T> RetryAsync<T>(Func<Task<T>> read) => minBlock == 0 ? read() : NodeRetries.WhileBehindAsync(read, cancellationToken);
     }
 }

@@ -151,14 +151,12 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
     public async Task Wallet_counts_a_deposit_once_although_a_server_lags()
     {
         await StartAsync(hasGas: true, areStrangers: true);
-        await using var paused = await _chain.Proxy.PauseBlocksAsync();
+        await using var lag = await _chain.Proxy.SetLimitsAsync(new(Lag: 10));
         await _payer.OpenChannelAsync(_payee, 0.5m, chain: 8453);
 
-        for (var read = 0; read < 8; read++)
-        {
-            var funds = (await _payer.CallAsync(new Client.Api.WalletGet())).Chains[0];
-            Assert.Equal((4.5m, 0.5m), (funds.Balance, funds.Channels!.Deposits));
-        }
+        var wallets = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => _payer.CallAsync(new Client.Api.WalletGet())));
+
+        Assert.All(wallets, wallet => Assert.Equal((4.5m, 0.5m), (wallet.Chains[0].Balance, wallet.Chains[0].Channels!.Deposits)));
     }
 
     private static TransferOrder NewOrder() => new(TransferClient.CreateId(), 8453, Hex.Checksummed(RandomNumberGenerator.GetBytes(20)), 1_250_000);
