@@ -23,7 +23,10 @@ async function start(chain) {
   for await (const line of createInterface(child.stdout)) if ((url = line.match(/^Listening on (.*)/)?.[1])) break
   child.stdout.resume().unref()
   child.unref()
-  const node = createTestClient({ mode: 'anvil', transport: http(`http://${url}`), pollingInterval: 20 }).extend(publicActions).extend(walletActions)
+
+  // On a busy machine, mining hundreds of blocks outlasts viem's default timeout, and each retry would mine them again.
+  const transport = http(`http://${url}`, { timeout: 120_000 })
+  const node = createTestClient({ mode: 'anvil', transport, pollingInterval: 20 }).extend(publicActions).extend(walletActions)
   const [[account], { data }] = [await node.getAddresses(), await node.call({ data: bytecode })]
   for (const address of [chain.usdcAddress, chain.kitContracts.bridge, chain.cctp.contracts.v2.messageTransmitter]) {
     await node.setCode({ address, bytecode: data })
