@@ -396,7 +396,10 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void SaveSummaryIfDue()
     {
         if (_summary.IsDue(LastSequenceNr) && _commits.IsIdle && _state is { } state && !IsAdopted && IsSettled(state))
-            _summary.Save((SessionView)CreateReply(state, new SessionCommands.Get(state.Begun.Id, From: -1)), LastSequenceNr, Self);
+        {
+            var read = new SessionCommands.Get(state.Begun.Id, From: -1) { Scope = ProjectScope.Unrestricted };
+            _summary.Save((SessionView)CreateReply(state, read), LastSequenceNr, Self);
+        }
     }
 
     private void OnSummarySaved(SummaryWriter.Saved saved)
