@@ -91,8 +91,8 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
     /// <summary>A key for a copy's task type, audience and author, in SQL. Whole runs (pools 0 to 2) are indexed by it.</summary>
     public const string CopySource = "task_type || ' ' || coalesce(audience, '') || ' ' || author";
 
-    /// <summary>The disk space of a copy's rows, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
-    public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 640";
+    /// <summary>The disk space of a copy and its index entries, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
+    public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 896";
 
     /// <summary>The connections to the file.</summary>
     public SqliteDatabase Database { get; } = new(Path.Combine(directory, FileName), Tables + Caches);
