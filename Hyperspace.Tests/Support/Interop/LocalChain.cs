@@ -234,6 +234,8 @@ internal sealed partial class LocalChain : IAsyncDisposable
     /// <summary>Calls any JSON-RPC method on anvil. After one of anvil's own methods, the lagging server catches up.</summary>
     public async Task<JsonElement> CallRpcAsync(string method, params object[] arguments)
     {
+        // anvil leaves a gap in its chain if it mines during a revert.
+        await using var paused = method is "evm_revert" or "anvil_reorg" ? await Proxy.PauseBlocksAsync() : null;
         var result = await _rpc.InvokeAsync(method, default, arguments);
         if (!method.StartsWith("eth_", StringComparison.Ordinal))
         {

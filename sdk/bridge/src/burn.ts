@@ -1,4 +1,4 @@
-import { type Hex, type PublicClient, TransactionReceiptNotFoundError, WaitForTransactionReceiptTimeoutError, keccak256, parseTransaction } from 'viem'
+import { BlockNotFoundError, type Hex, type PublicClient, TransactionReceiptNotFoundError, WaitForTransactionReceiptTimeoutError, keccak256, parseTransaction } from 'viem'
 import type { Journal } from './journal.js'
 import { isNodeError, maxLagMs } from './rpc.js'
 
@@ -69,7 +69,11 @@ async function isNonceFinal(burn: SignedBurn): Promise<boolean> {
   if (count !== null) return count > nonceOf(transaction)
   const finalized = await node.getBlock({ blockTag: 'finalized' })
   for (const { number, hash } of await getNonceUses(burn)) {
-    if (number <= finalized.number && hash === (await node.getBlock({ blockNumber: BigInt(number) })).hash) return true
+    if (number > finalized.number) continue
+
+    // A block that the node has pruned proves nothing, and the next broadcast records a newer one.
+    const block = await node.getBlock({ blockNumber: BigInt(number) }).catch(nullIf(error => error instanceof BlockNotFoundError))
+    if (block?.hash === hash) return true
   }
   return false
 }

@@ -33,12 +33,29 @@ test('a burn whose nonce another transaction used fails once that transaction is
   assert.deepEqual([await resume(), await balances()], [['failed'], untouched])
 })
 
+test('a burn whose nonce another transaction used fails although the node has pruned the block that showed it', async () => {
+  await interrupt(await open().quote(route), 'burn', false)
+  await base.node.waitForTransactionReceipt({ hash: await base.node.sendTransaction({ account, to: account.address }) })
+  await assert.rejects(open().resume(), { code: 'INTERRUPTED', message: /not final yet/ })
+  const pruned = await base.node.getBlockNumber({ cacheTime: 0 })
+  await base.node.mine({ blocks: finality })
+  network.intercept = async ({ id, method, params }, send, url) =>
+    method === 'eth_getBlockByNumber' && url.href === base.url && Number(params[0]) <= pruned ? Response.json({ jsonrpc: '2.0', id, result: null }) : send()
+  await assert.rejects(open().resume(), { code: 'INTERRUPTED', message: /not final yet/ })
+  await base.node.mine({ blocks: finality })
+  assert.deepEqual([await resume(), await balances()], [['failed'], untouched])
+})
+
 test('a burn is sent again after a reorganization removes the transaction that used its nonce', async () => {
   await interrupt(await open().quote(route), 'burn', false)
   const id = await base.node.snapshot()
   await base.node.waitForTransactionReceipt({ hash: await base.node.sendTransaction({ account, to: account.address }) })
   await assert.rejects(open().resume(), { code: 'INTERRUPTED' })
+
+  // anvil leaves a gap in its chain if it mines during a revert.
+  const previous = await base.proxy.limits({ blockMs: 0 })
   await base.node.revert({ id })
+  await base.proxy.limits(previous)
   await base.node.mine({ blocks: 2 * finality })
   assert.deepEqual([await resume(), await balances()], [['delivered'], movedOnce])
 })
