@@ -151,12 +151,21 @@ public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(use
     public async Task Wallet_counts_a_deposit_once_although_a_server_lags()
     {
         await StartAsync(hasGas: true, areStrangers: true);
-        await using var lag = await _chain.Proxy.SetLimitsAsync(new(Lag: 10));
         await _payer.OpenChannelAsync(_payee, 0.5m, chain: 8453);
 
-        var wallets = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => _payer.CallAsync(new Client.Api.WalletGet())));
+        // The only server goes back to the end of the setup, which precedes the deposit. It catches up once the peer has answered or asked again.
+        Task<Client.Api.WalletSummary> reading;
+        await using (await _chain.Proxy.SetLimitsAsync(new(Lag: 10_000, Servers: 1)))
+        {
+            var reads = await CountReadsAsync();
+            reading = _payer.CallAsync(new Client.Api.WalletGet());
+            await Eventually.TrueAsync(async () => reading.IsCompleted || await CountReadsAsync() >= reads + 3);
+        }
 
-        Assert.All(wallets, wallet => Assert.Equal((4.5m, 0.5m), (wallet.Chains[0].Balance, wallet.Chains[0].Channels!.Deposits)));
+        var wallet = (await reading).Chains[0];
+        Assert.Equal((4.5m, 0.5m), (wallet.Balance, wallet.Channels!.Deposits));
+
+        async Task<int> CountReadsAsync() => (await _chain.Proxy.CountAsync()).Methods.GetValueOrDefault("eth_getBalance");
     }
 
     private static TransferOrder NewOrder() => new(TransferClient.CreateId(), 8453, Hex.Checksummed(RandomNumberGenerator.GetBytes(20)), 1_250_000);
