@@ -30,6 +30,9 @@ public static class FileLimits
     /// <summary>How long a transfer or an upload can go without progress.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long storing or reading a file waits for a cluster's database. It is shorter than the time after which a transfer is idle.</summary>
+    public static readonly TimeSpan MaxDatabaseWait = TimeSpan.FromSeconds(45);
+
     /// <summary>How long a file that belongs to no task of this peer is kept after its last use, even if its space is needed.</summary>
     public static readonly TimeSpan MinRetention = TimeSpan.FromMinutes(15);
 }

@@ -2,6 +2,7 @@ using System.Data.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
@@ -48,6 +49,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     };
 
     private bool _isLoaded;
+    private volatile bool _isDisposed;
 
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
@@ -156,7 +158,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             var path = GetPath(file.Hash);
             if (_database is not null && !File.Exists(path))
             {
-                await DiskWork.RunAsync(() => Restore(file.Hash)).ConfigureAwait(false);
+                await AwaitDatabaseAsync(() => DiskWork.RunAsync(() => Restore(file.Hash))).ConfigureAwait(false);
             }
 
             return File.Exists(path) ? new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, bufferSize: 0) : NotFound(file);
@@ -210,7 +212,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
                 _index.Write(index => files.ToList().ForEach(file => Array.ForEach(holders, holder => Grant(index, file.Hash, holder))));
             }
 
-            await _index.FlushAsync().ConfigureAwait(false);
+            await AwaitDatabaseAsync(_index.FlushAsync).ConfigureAwait(false);
             return null;
         }
         catch (Exception e) when (IsStorageFailure(e))
@@ -247,7 +249,11 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _index.Dispose();
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _index.Dispose();
+    }
 
     internal static bool IsStorageFailure(Exception e) =>
         e is IOException or UnauthorizedAccessException or DbException or DatabaseException or TimeoutException;
@@ -388,7 +394,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         using var pin = Pin([file]);
         if (_database is not null)
         {
-            await DiskWork.RunAsync(() => _database.Upload(file.Hash, partialPath)).ConfigureAwait(false);
+            await AwaitDatabaseAsync(() => DiskWork.RunAsync(() => _database.Upload(file.Hash, partialPath))).ConfigureAwait(false);
         }
 
         // Replacing an existing copy repairs it. Windows cannot replace a file that is being read.
@@ -422,7 +428,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             GetUsage(source).Bytes += added * (file.Size + FileLimits.OverheadBytes);
         }
 
-        await _index.FlushAsync().ConfigureAwait(false);
+        await AwaitDatabaseAsync(_index.FlushAsync).ConfigureAwait(false);
     }
 
     // The cause names paths, and the refusal can reach a stranger.
@@ -434,6 +440,12 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
     [LoggerMessage(EventId = 3450, Level = LogLevel.Warning, Message = "The file storage failed: {Reason}")]
     private static partial void LogFailure(ILogger logger, string reason);
+
+    // A failure here would fail a call that may already be paid for, although the cluster's other stores outlast the outage.
+    private Task AwaitDatabaseAsync(Func<Task> access) =>
+        _database is null
+            ? access()
+            : PostgresConnection.RetryAsync(access, FileLimits.MaxDatabaseWait, e => !_isDisposed && PostgresConnection.IsCausedByOutage(e));
 
     private Usage GetUsage(FileSource source) => source == FileSource.StrangersRequest ? _strangers : _trusted;
 

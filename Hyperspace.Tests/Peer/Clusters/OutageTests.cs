@@ -6,10 +6,14 @@ using Akka.Persistence;
 using Hyperspace.Actors.Runtime.Cluster;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
@@ -95,6 +99,32 @@ public sealed class OutageTests(PostgresServer server)
 
         Assert.Equal("completed", (await answering).Status);
         Assert.Equal("completed", (await client.CallAsync(new RecursiveAnswer(asked.TaskId, "Oslo", Round: 0))).Status);
+    }
+
+    [ThoroughFact]
+    public async Task File_is_stored_and_granted_after_an_outage_of_the_database()
+    {
+        await using var cluster = await StartAsync();
+        var files = cluster.Leader.Process.Services.GetRequiredService<FileStore>();
+        var database = cluster.Leader.Process.Services.GetRequiredService<PeerOptions>().Database!.Status.Availability;
+        var (seller, buyer) = (FileHolder.Peer("seller"), FileHolder.Peer("buyer"));
+        var earlier = (await files.AddAsync(new MemoryStream([1]), null, null, seller)).Value!;
+        Task<Reply<FileRef>> adding;
+        Task<Refusal?> granting;
+        await server.StopAsync();
+        try
+        {
+            adding = files.AddAsync(new MemoryStream([2]), null, null, seller);
+            granting = files.GrantAsync([earlier], buyer).AsTask();
+            await Eventually.TrueAsync(() => database.MayBeReplaced);
+        }
+        finally
+        {
+            await server.StartAsync();
+        }
+
+        Assert.Equal((null, null), ((await adding).Refusal, await granting));
+        Assert.True(files.Holds(seller, (await adding).Value!) && files.Holds(buyer, earlier));
     }
 
     [ThoroughFact]

@@ -111,7 +111,10 @@ internal static class PostgresConnection
     }
 
     /// <summary>Runs an idempotent operation, and retries it for up to four seconds while the database is unavailable.</summary>
-    public static async Task RetryAsync(Func<Task> operation)
+    public static Task RetryAsync(Func<Task> operation) => RetryAsync(operation, OutageTimeout, IsOutage);
+
+    /// <summary>Runs an idempotent operation, and retries it for a period while its failure is transient.</summary>
+    public static async Task RetryAsync(Func<Task> operation, TimeSpan maxWait, Predicate<Exception> isTransient)
     {
         var started = RealTime.Clock.GetTimestamp();
         while (true)
@@ -121,7 +124,7 @@ internal static class PostgresConnection
                 await operation().ConfigureAwait(false);
                 return;
             }
-            catch (Exception e) when (IsOutage(e) && RealTime.Clock.GetElapsedTime(started) < OutageTimeout)
+            catch (Exception e) when (isTransient(e) && RealTime.Clock.GetElapsedTime(started) < maxWait)
             {
                 if (IsReadOnly(e))
                 {
@@ -170,6 +173,10 @@ internal static class PostgresConnection
             NpgsqlException or SocketException or IOException or TimeoutException => true,
             _ => false,
         };
+
+    /// <summary>Like <see cref="IsOutage"/>, for an operation that also uses the local disk, whose failures are no outage.</summary>
+    public static bool IsCausedByOutage(Exception e) =>
+        e is DatabaseException { InnerException: { } cause } ? IsOutage(cause) : e is NpgsqlException && IsOutage(e);
 
     /// <summary>Converts an exception to a <see cref="DatabaseException"/> whose message explains the cause to an operator and says how to fix it.</summary>
     public static DatabaseException ToDatabaseException(DatabaseUrl url, Exception e) =>
