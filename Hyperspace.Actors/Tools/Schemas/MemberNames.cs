@@ -119,7 +119,8 @@ public sealed class MemberNames(JsonSchema schema)
         {
             _schema = schema;
             _budget = budget;
-            var (pending, followed) = (new Queue<JsonElement>(rules), new HashSet<string>());
+            var pending = new Queue<JsonElement>(rules);
+            var followed = new HashSet<string>();
             while (pending.TryDequeue(out var node))
             {
                 budget.Spend();

@@ -47,7 +47,9 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, JsonElement in
     // The first error decides, so that a union costs little for each alternative that does not apply.
     private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
     {
-        var (indeterminateBefore, filesBefore, maxErrors) = (_indeterminateCount, files?.Count ?? 0, _maxErrors);
+        var indeterminateBefore = _indeterminateCount;
+        var filesBefore = files?.Count ?? 0;
+        var maxErrors = _maxErrors;
         List<SchemaError> errors = [];
         _maxErrors = 1;
         Check(node, value, path, errors);
@@ -198,7 +200,8 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, JsonElement in
 
     private void CheckAlternatives(JsonElement rule, bool isExclusive, JsonElement value, string path, List<SchemaError> errors)
     {
-        var (matches, failures) = (0, 0);
+        var matches = 0;
+        var failures = 0;
         foreach (var part in rule.EnumerateArray())
         {
             var result = Evaluate(part, value, path);
