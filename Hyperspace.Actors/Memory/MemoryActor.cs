@@ -359,7 +359,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         var before = _notes.FindCursor(NoteId.GetEnvelopeId(list.Before));
         if (list.Before is not null && before is null)
         {
-            Sender.Tell(new Refusal(ErrorCodes.NotFound, "Invalid value for 'before': the note is unknown. List again without 'before'."));
+            Sender.Tell(Cursors.Unknown("note"));
             return;
         }
 

@@ -16,7 +16,7 @@ internal static class MemoryLimits
     /// </summary>
     public const int RingSize = 8;
 
-    /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
+    /// <summary>The maximum length of a note, in characters, of which an emoji is at least two. Store longer texts as several notes.</summary>
     public const int MaxContentLength = 64 * 1024;
 
     /// <summary>The maximum length of a note's key, in characters.</summary>

@@ -356,7 +356,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             { Content.Length: > MemoryLimits.MaxContentLength } => new Refusal(
                 ErrorCodes.TooLarge,
                 $"content has {command.Content.Length} characters; the maximum is {MemoryLimits.MaxContentLength}. "
-                    + $"Split it into several notes, which also improves search results."
+                    + "An emoji counts as at least two. Split it into several notes, which also improves search results."
             ),
             { SessionId.Length: > MemoryLimits.MaxNameLength } => new Refusal(
                 ErrorCodes.InvalidParams,

@@ -1,6 +1,8 @@
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 
@@ -43,9 +45,9 @@ public static class SessionList
     /// <param name="options">The peer's options.</param>
     /// <param name="isVisible">Returns whether the caller may see the sessions of an owner. The owner is null for a session without a scope.</param>
     /// <param name="limit">The maximum number of sessions to return.</param>
-    /// <param name="before">Returns only sessions that began before the session with this id. Nothing began before an unknown session.</param>
+    /// <param name="before">Returns only sessions that began before the session with this id. An unknown id is refused.</param>
     /// <returns>Each session with its stored summary. If the summary is null, the session is small or has changed, and its actor has the current one.</returns>
-    public static List<(SessionId Id, SessionSummary? Summary)> GetNewest(
+    public static Reply<List<(SessionId Id, SessionSummary? Summary)>> GetNewest(
         PeerOptions options,
         Func<Audience?, bool> isVisible,
         int limit,
@@ -53,16 +55,21 @@ public static class SessionList
     )
     {
         using var journal = JournalAccess.OpenReader(options, Journals.Default);
+        var position = before is null ? long.MaxValue : journal.FindFirstPosition(SessionActor.GetPersistenceId(before));
+        if (position == 0)
+        {
+            return Cursors.Unknown("session");
+        }
+
         var visible =
             from row in ReadAll()
             let begun = (SessionEvents.Begun)SessionJournal.Format.FromBytes(row.First.Manifest, row.First.Payload)
             where isVisible(begun.Owner)
             select (begun.Id, row.Summary is { } bytes ? SessionJournal.ReadSummary(bytes) : null);
-        return [.. visible.Take(limit)];
+        return visible.Take(limit).ToList();
 
         IEnumerable<(JournalRow First, byte[]? Summary)> ReadAll()
         {
-            var position = before is null ? long.MaxValue : journal.FindFirstPosition(SessionActor.GetPersistenceId(before));
             while (journal.ReadSessionsBefore(position, Math.Max(limit, MinPageRows)) is [.., var last] page)
             {
                 position = last.First.Ordering;

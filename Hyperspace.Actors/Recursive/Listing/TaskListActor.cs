@@ -285,15 +285,19 @@ internal sealed class TaskListActor : JournaledActor
     {
         var rows = _state.Rows;
         var recent = rows.Values.Select(row => row with { Task = WithReportedStatus(row.Task) }).Where(Matches).ToList();
-        var removedCursor = _removed.LastOrDefault(task => task.Id == list.Before).Position;
+        var removedCursor = _removed.Where(task => task.Id == list.Before).Select(task => (long?)task.Position).LastOrDefault();
         Task.Run(ReadPage).PipeTo(Sender, Self, failure: ToRefusal);
 
-        TaskList ReadPage()
+        object ReadPage()
         {
-            var before = list.Before is { } id ? FindPosition(id) ?? removedCursor : long.MaxValue;
+            if ((list.Before is { } id ? FindPosition(id) ?? removedCursor : long.MaxValue) is not { } before)
+            {
+                return Cursors.Unknown("task");
+            }
+
             var archived = _archive.Read(list, before).Where(row => !rows.ContainsKey(row.Task.Id) && Matches(row) && !IsOmitted(row)).Take(list.Limit);
             var page = recent.Where(row => row.Position < before && !IsOmitted(row)).Concat(archived).OrderByDescending(row => row.Position).Take(list.Limit);
-            return new([.. page.Select(row => row.Task)]);
+            return new TaskList([.. page.Select(row => row.Task)]);
         }
 
         // An older successor belongs to a deleted task with the same ID.

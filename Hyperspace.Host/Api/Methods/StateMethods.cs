@@ -63,7 +63,7 @@ internal sealed class StateMethods(PeerActors actors, PeerTasks tasks, TaskResum
         var scope = actors.Scope;
         var isShared = directory.HasOtherScopes();
         var listed = await Task.Run(() => SessionList.GetNewest(options, owner => owner is { } known ? scope.Includes(known) : !isShared, limit, before), ct);
-        var summaries = await Task.WhenAll(listed.Select(async session => session.Summary ?? await AskActorAsync(session.Id)));
+        var summaries = await Task.WhenAll(ApiResults.Require(listed).Select(async session => session.Summary ?? await AskActorAsync(session.Id)));
         return ApiResults.MapAll(summaries, ToListedSession);
 
         async Task<SessionSummary> AskActorAsync(SessionId id) =>

@@ -269,6 +269,18 @@ public sealed class BatchResumptionTests : MarketTest
         Assert.Equal([ids[1], ids[0]], (await Caller.CallAsync(new StateList(2, Before: ids[2]))).Select(session => session.Id));
     }
 
+    [Theory]
+    [InlineData("state.list", "ses_unknown")]
+    [InlineData("recursive.list", "task_unknown")]
+    public async Task Unknown_cursor_is_refused_instead_of_ending_the_list(string method, string before)
+    {
+        await StartAsync(workers: 1);
+
+        var reply = await Caller.RequestAsync(method, new System.Text.Json.Nodes.JsonObject { ["before"] = before });
+
+        Assert.Contains("List again without 'before'", (string?)reply["error"]!["message"], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Session_of_a_table_is_not_resumed_without_its_command()
     {

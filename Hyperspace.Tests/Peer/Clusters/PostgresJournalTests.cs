@@ -39,7 +39,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             Assert.Equal(1_000_000UL, (await GetAsync(peer.Engine, id)).Budget.Max.MicroUnits);
         }
 
-        Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, _ => true, 2).Select(session => session.Id));
+        Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, _ => true, 2).Value!.Select(session => session.Id));
         Assert.All(JournalAccess.Manifest.Files, journal => Assert.Null(journal.GetWriteError(peer.Engine.Options)));
     }
 

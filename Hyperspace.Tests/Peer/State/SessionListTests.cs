@@ -29,9 +29,8 @@ public class SessionListTests
             .Select(i => new SessionCommands.Begin(new($"ses_other{i}"), null, Micro(1), null) { Scope = new(Audience.Private) });
         await Task.WhenAll(others.Select(begin => AskAsync(engine, begin)));
 
-        Assert.Equal(Id, Assert.Single(SessionList.GetNewest(engine.Options, owner => owner == Audience.PrivateTo("team"), 10)).Id);
-        Assert.Empty(SessionList.GetNewest(engine.Options, _ => true, 10, before: Id.Value));
-        Assert.Empty(SessionList.GetNewest(engine.Options, _ => true, 10, before: "ses_unknown"));
+        Assert.Equal(Id, Assert.Single(SessionList.GetNewest(engine.Options, owner => owner == Audience.PrivateTo("team"), 10).Value!).Id);
+        Assert.Empty(SessionList.GetNewest(engine.Options, _ => true, 10, before: Id.Value).Value!);
     }
 
     /// <summary>Follows a session's summary through a first read, a change, the session's end, an erasure and its deletion.</summary>
@@ -60,7 +59,7 @@ public class SessionListTests
         await journal.SaveSummaryAsync(id, 1, [], ended.StartedAt);
         Assert.Equal(0, (await journal.LoadSnapshotAsync(JournalTables.SummaryPrefix + id)).SequenceNr);
 
-        SessionSummary? Find() => Assert.Single(SessionList.GetNewest(engine.Options, _ => true, 1)).Summary;
+        SessionSummary? Find() => Assert.Single(SessionList.GetNewest(engine.Options, _ => true, 1).Value!).Summary;
     }
 
     private static Task<object> AskAsync(EngineFixture engine, ISessionMessage command) =>
