@@ -88,30 +88,25 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
     }
 
     /// <summary>Counts the notes that a scope can search, those with an embedding, and those that will never get one.</summary>
-    public (int Searchable, int Indexed, int Unindexable) Count(ProjectScope scope)
+    public (int Searchable, int Indexed, int Unindexable) Count(List<NoteInfo> current, ProjectScope scope)
     {
-        var now = services.Time.GetUtcNow();
-        var ids = view.All.Where(note => note.IsReadable && note.IsReadableIn(scope) && !note.IsExpired(now)).Select(note => note.ApiId).ToList();
-        return services.Vectors?.Count(VectorKind.Note, ids) is var (embedded, pending)
-            ? (ids.Count, embedded, ids.Count - embedded - pending)
-            : (ids.Count, 0, 0);
+        var searchable = current.FindAll(note => note.IsReadableIn(scope));
+        return services.Vectors?.Count(VectorKind.Note, searchable.ConvertAll(note => note.ApiId)) is var (embedded, pending)
+            ? (searchable.Count, embedded, searchable.Count - embedded - pending)
+            : (searchable.Count, 0, 0);
     }
 
     public MemoryNote? FindImported(MemoryCommands.Store store)
     {
-        if (store.At?.ToUnixTimeMilliseconds() is not { } atMs)
+        if (store.At?.ToUnixTimeMilliseconds() is not (>= 0 and var atMs))
         {
             return null;
         }
 
         // All notes of a file can have one time, and each candidate is read from the disk.
         var code = store.Content.GetHashCode(StringComparison.Ordinal);
-        var simultaneous = view.All.Where(note =>
-            (long)note.WallMs == atMs
-            && note.TextCode == code
-            && (store.Key is null || note.Key is null || note.Key.Name == store.Key)
-            && store.Scope.OwnsText(note.TenantId)
-        );
+        var simultaneous = view.FindWritten((ulong)atMs, code)
+            .Where(note => (store.Key is null || note.Key is null || note.Key.Name == store.Key) && store.Scope.OwnsText(note.TenantId));
         var visible = simultaneous.Where(note => note.Audience == store.Audience || (view.IsMine(note) && store.Scope.Includes(note.Audience, note.Project)));
         return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);
     }

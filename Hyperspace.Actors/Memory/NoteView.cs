@@ -144,6 +144,13 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <summary>Returns this peer's notes that are still stored, although they were deleted or overwritten, or expired long ago.</summary>
     public List<NoteInfo> GetObsolete(DateTimeOffset now) => [.. _notes.Values.Where(note => note.Scope.Author == self && IsObsolete(note, now))];
 
+    /// <summary>Returns the notes with a time and a <see cref="NoteInfo.TextCode"/>.</summary>
+    public IEnumerable<NoteInfo> FindWritten(ulong wallMs, int textCode) =>
+        _ordered
+            .GetViewBetween((wallMs, 0, ""), (wallMs + 1, 0, ""))
+            .Select(position => _notes[position.Id])
+            .Where(note => note.TextCode == textCode && !IsForgotten(note));
+
     /// <summary>Returns the readable notes that match a filter, newest first.</summary>
     /// <param name="filter">The filter.</param>
     /// <param name="now">The time by which notes expire.</param>

@@ -32,6 +32,7 @@ const obstacles: Record<string, string> = {
   'wallet balance': 'needs a chain',
   'cluster status': 'needs a cluster',
   'cluster export': 'needs a cluster',
+  logs: 'needs a detached peer',
 }
 
 /** The commands whose descriptions start like those of listings, but which read no history. */

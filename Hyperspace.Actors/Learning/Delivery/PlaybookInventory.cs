@@ -116,6 +116,8 @@ public sealed class PlaybookInventory
 
     private async Task<PlaybookReport> DescribeAsync(PlaybookState state)
     {
+        // The report reads the lessons several times, and each reading would apply the playbook to them.
+        state = state with { Lessons = state.Lessons.ToList() };
         var built = await _builder.BuildAsync(new(state.Scope), new(state.TaskType), conversation: null).ConfigureAwait(false);
         var parts = _view.Catalog.GetPlaybook(state.TaskType).Parts.Where(part => state.Scope.Includes(part.Key.Audience));
         var histories = parts.Select(part => _runs.GetVersions(part.Key)).ToList();
