@@ -5,7 +5,7 @@ import { useQuery } from '../data'
 import { count, number } from '../format'
 import { peer } from '../peer'
 import { type Batch, type Job, isBatch, isOpen, isSubtask, nameOfBatch, needsAttention } from './batches'
-import { isRecent } from './jobs'
+import { isRecent, mayOmitFailures } from './jobs'
 import { describe } from './task/queries'
 
 const maxListed = 1000
@@ -29,9 +29,11 @@ export function useWorkProblems(jobs: Job[]): VNode[] {
   const failed = useFailedTasks(jobs)
   const failures = [...batches.map(batch => <FailedBatch key={batch.id} of={batch} />), ...failed.map(task => <FailedTask key={task.taskId} of={task} />)]
   const items = failures.slice(0, maxItems)
-  if (failures.length > maxItems)
+  const isCut = mayOmitFailures(jobs)
+  if (failures.length > maxItems || isCut)
     items.push(
       <li key="more">
+        {isCut && 'Older failures may be missing here. '}
         <a href="#/tasks?status=failed">All failed tasks</a>
       </li>,
     )

@@ -1,7 +1,7 @@
 import type { ListedSession, ListedTask } from '../../../../sdk/typescript/src/api'
 import { type Query, useQuery } from '../data'
 import { type CallError, peer } from '../peer'
-import { type Batch, type Job, belongsToWork, countOpen, findLastUse, isOpen, isSubtask } from './batches'
+import { type Batch, type Job, belongsToWork, countOpen, findLastUse, isBatch, isOpen, isSubtask } from './batches'
 
 const pageSize = 1000
 const maxFailedPages = 20
@@ -16,6 +16,10 @@ let settled = new Map<string, { state: string; payer: Payer }>()
 
 /** Returns whether a failure at this time still needs attention. */
 export const isRecent = (at: string): boolean => Date.now() - Date.parse(at) < maxAgeMs
+
+/** Returns whether the jobs have so many failed tasks that older ones were not read. */
+export const mayOmitFailures = (jobs: Job[]): boolean =>
+  jobs.reduce((sum, job) => sum + (isBatch(job) ? job.tasks.failed : Number(job.status === 'failed')), 0) >= maxFailedPages * pageSize
 
 /** The latest batches and single tasks, and those that failed in the last week, with the running ones first. */
 export const useJobs = (): Query<Job[]> => useQuery(loadJobs, 0, pollInterval)
