@@ -7,9 +7,6 @@ public sealed record Audience(string Value)
     private const int CircleIdLength = 64;
     private const string OwnerPrefix = "private:";
 
-    // Most records of a peer have one circle. They share this instance, so a scan of their audiences reads one string instead of thousands.
-    private static Audience? _lastCircle;
-
     /// <summary>Every peer, including strangers.</summary>
     public static Audience Public { get; } = new("");
 
@@ -52,14 +49,9 @@ public sealed record Audience(string Value)
             return new Audience(value);
         }
 
-        if (_lastCircle is { } last && last.Value == value)
-        {
-            return last;
-        }
-
         if (value.Length == CircleIdLength && value.All(char.IsAsciiHexDigitLower))
         {
-            return _lastCircle = new Audience(value);
+            return new Audience(value);
         }
 
         return null;
