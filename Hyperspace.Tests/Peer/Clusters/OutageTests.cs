@@ -107,7 +107,8 @@ public sealed class OutageTests(PostgresServer server)
         await using var cluster = await StartAsync();
         var files = cluster.Leader.Process.Services.GetRequiredService<FileStore>();
         var database = cluster.Leader.Process.Services.GetRequiredService<PeerOptions>().Database!.Status.Availability;
-        var (seller, buyer) = (FileHolder.Peer("seller"), FileHolder.Peer("buyer"));
+        var seller = FileHolder.Peer("seller");
+        var buyer = FileHolder.Peer("buyer");
         var earlier = (await files.AddAsync(new MemoryStream([1]), null, null, seller)).Value!;
         Task<Reply<FileRef>> adding;
         Task<Refusal?> granting;

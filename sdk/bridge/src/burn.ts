@@ -1,4 +1,12 @@
-import { BlockNotFoundError, type Hex, type PublicClient, TransactionReceiptNotFoundError, WaitForTransactionReceiptTimeoutError, keccak256, parseTransaction } from 'viem'
+import {
+  BlockNotFoundError,
+  type Hex,
+  type PublicClient,
+  TransactionReceiptNotFoundError,
+  WaitForTransactionReceiptTimeoutError,
+  keccak256,
+  parseTransaction,
+} from 'viem'
 import type { Journal } from './journal.js'
 import { isNodeError, maxLagMs } from './rpc.js'
 
