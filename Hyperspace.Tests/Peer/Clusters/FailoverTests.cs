@@ -64,9 +64,13 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
             Assert.Equal(runs.Count, await SharedStoresTests.VoteAsync(pair.Payee.Api));
             var gap = Stopwatch.StartNew();
             var served = pair.Tool.Served;
+            Task<JsonNode>? repeating = null;
             if (isKilled)
             {
                 await pair.KillPayeeBeforeResponseAsync(session, 2, "owed");
+
+                // The payer claims the refund of a call that is not repeated within its retry window, and a takeover can last longer.
+                repeating = pair.RepeatAsync(session, 2, "owed");
             }
 
             await pair.Payee.DisposeAsync();
@@ -75,9 +79,11 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
             pair.Payee = await next;
             var ready = gap.Elapsed;
             Assert.Equal(peerId, pair.Payee.PeerId);
-            if (isKilled)
+            if (repeating is not null)
             {
-                Assert.Equal($"served {served + 1}", (await pair.RepeatAsync(session, 2, "owed"))["content"]!.GetValue<string>());
+                var repeated = await repeating;
+                Assert.True((bool)repeated["ok"]!, repeated.ToJsonString());
+                Assert.Equal($"served {served + 1}", (string?)repeated["content"]);
                 Assert.Equal(served + 1, pair.Tool.Served);
             }
 
