@@ -37,6 +37,7 @@ class Address:
     """The path below which a proxy serves the peer."""
 
     @classmethod
+    @lru_cache(maxsize=16)
     def of(cls, url: str, token: str, socket_path: Optional[str] = None) -> Address:
         """Parse the http URL of a local API, or the https URL of a remote peer."""
         parts = urlsplit(url.strip())

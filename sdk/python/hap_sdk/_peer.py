@@ -20,11 +20,15 @@ class DataDirectory:
 
     def __init__(self, path: Union[str, "os.PathLike[str]", None] = None) -> None:
         self.path = Path(path or os.environ.get("HYPERSPACE_DATA") or "~/.hyperspace").expanduser().absolute()
+        self._url_file = str(self.path / "api-url")
+        self._token_file = str(self.path / "api-token")
+        self._socket_file = str(self.path / "api.sock")
 
     def address(self) -> Address:
         """Return the peer's current address. Raises NoResponse if no peer is running."""
         try:
-            url, token = ((self.path / name).read_text("utf-8") for name in ("api-url", "api-token"))
+            url = _read_text(self._url_file)
+            token = _read_text(self._token_file)
         except FileNotFoundError:
             advice = f"No peer is running in {self.path}. Run 'hyperspace start', or use HAPClient(autostart=True)."
             raise NoResponse(advice) from None
@@ -32,7 +36,13 @@ class DataDirectory:
             raise HAPError("NO_PEER", f"Cannot read the peer's api-url or api-token file: {error}.") from error
         if not url or not token:
             raise NoResponse(f"The peer in {self.path} is starting and has not written its address yet.", is_starting=True)
-        return Address.of(url, token, str(self.path / "api.sock"))
+        return Address.of(url, token, self._socket_file)
+
+
+# Every call reads two files, and a buffered text stream takes much longer to open than they take to read.
+def _read_text(path: str) -> str:
+    with open(path, "rb", buffering=0) as file:
+        return file.readall().decode()
 
 
 _MAX_SOCKET_PATH_BYTES = 103
