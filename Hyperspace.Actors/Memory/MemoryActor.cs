@@ -374,18 +374,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Sender.Tell(new MemoriesFound([.. page.Select(note => _reader.ReadLocal(note.Id)).OfType<MemoryNote>()]));
     }
 
-    private void OnGetStatus(MemoryCommands.GetStatus request)
-    {
-        var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
-        var now = _services.Time.GetUtcNow();
-        var all = _notes.All.ToList();
-        var current = all.FindAll(note => note.IsReadable && !note.IsExpired(now));
-        var mine = current.Count(_notes.IsMine);
-        var ringMembers = _services.Ring.Refresh().Ring.Members.Count;
-        var unreadable = all.Count(note => !note.IsReadable);
-        var (searchable, indexed, unindexable) = _reader.Count(current, request.Scope);
-        Sender.Tell(new MemoryStatus(mine, held.Sum(), held.Count, ringMembers, unreadable, searchable, indexed, unindexable));
-    }
+    private void OnGetStatus(MemoryCommands.GetStatus request) => Sender.Tell(_reader.GetStatus(request.Scope));
 
     private void OnRecallFailed(RecallFailed failed)
     {

@@ -87,13 +87,19 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
         return [.. WithoutCopies(notes).Take(limit).OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
     }
 
-    /// <summary>Counts the notes that a scope can search, those with an embedding, and those that will never get one.</summary>
-    public (int Searchable, int Indexed, int Unindexable) Count(List<NoteInfo> current, ProjectScope scope)
+    /// <summary>Counts the stored notes and replicas, and the notes that a scope can search.</summary>
+    public MemoryStatus GetStatus(ProjectScope scope)
     {
+        var held = services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
+        var ringMembers = services.Ring.Refresh().Ring.Members.Count;
+        var now = services.Time.GetUtcNow();
+        var all = view.All.ToList();
+        var unreadable = all.Count(note => !note.IsReadable);
+        var current = all.FindAll(note => note.IsReadable && !note.IsExpired(now));
         var searchable = current.FindAll(note => note.IsReadableIn(scope));
-        return services.Vectors?.Count(VectorKind.Note, searchable.ConvertAll(note => note.ApiId)) is var (embedded, pending)
-            ? (searchable.Count, embedded, searchable.Count - embedded - pending)
-            : (searchable.Count, 0, 0);
+        var (indexed, pending) = services.Vectors?.Count(VectorKind.Note, searchable.ConvertAll(note => note.ApiId)) ?? (0, searchable.Count);
+        var unindexable = searchable.Count - indexed - pending;
+        return new(current.Count(view.IsMine), held.Sum(), held.Count, ringMembers, unreadable, searchable.Count, indexed, unindexable);
     }
 
     public MemoryNote? FindImported(MemoryCommands.Store store)

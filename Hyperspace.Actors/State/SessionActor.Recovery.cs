@@ -4,7 +4,6 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -75,7 +74,7 @@ internal sealed partial class SessionActor
             call.ChannelKey is not { } channel
             || call.At > _options.ProcessStartedAt
             || ToolCommands.IsCallersKey(call.IdempotencyKey)
-            || IsPayment(call)
+            || InterruptedOperations.IsDirectPayment(call)
             || channel.StartsWith(FetchCommands.ChannelPrefix, StringComparison.Ordinal)
             || channel.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
         )
@@ -97,16 +96,13 @@ internal sealed partial class SessionActor
     /// </summary>
     private void WatchPayment(SessionId session, SessionEvents.AmountReserved reservation)
     {
-        if (Context.System.Settings.HasCluster && IsPayment(reservation) && !SharedBudgets.IsShare(reservation.ChannelKey))
+        if (Context.System.Settings.HasCluster && InterruptedOperations.IsDirectPayment(reservation) && !SharedBudgets.IsShare(reservation.ChannelKey))
             Timers.StartSingleTimer(
                 (session, reservation.ReservationId),
                 new PollPayment(session, reservation.ReservationId, _options.InitialResolveDelay),
                 _options.PaymentTimeout
             );
     }
-
-    private static bool IsPayment(SessionEvents.AmountReserved reservation) =>
-        reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
     /// Asks the cluster's leader process whether the calls that were in progress at recovery have ended. This polling is needed because a call's outcome
@@ -205,20 +201,7 @@ internal sealed partial class SessionActor
             return;
         }
 
-        var reason = payment switch
-        {
-            { Refunded.IsZero: true } => "the payment was accepted, but the operation's result was lost",
-            { Cost.IsZero: true } => "the operation failed and its price was refunded",
-            _ => "the stream broke, and its lost output was refunded",
-        };
-        var step = CreateRecoveredStep(reservation, reason);
-        if (step.Kind == StepKinds.Payment)
-            step = step with { Ok = true, Error = null };
-
-        // A recovered result is recorded as the end of a claim.
-        var isClaimed = payment.MayBeRefunded || payment.RecoveredOutput is not null;
-        var commit = new SessionCommands.Commit(session, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = isClaimed };
-        var decision = Decide(commit);
+        var decision = Decide(InterruptedOperations.CreateCommit(session, reservation, payment, _time.GetUtcNow()));
         if (!payment.MayBeRefunded)
             StopPolling(session, payment.RequestId);
         Append(decision.Events);
@@ -242,29 +225,8 @@ internal sealed partial class SessionActor
             tasks.Tell(new TaskCommands.UpdateCost(task), ActorRefs.NoSender);
     }
 
-    private void ReleaseRecovered(SessionId session, SessionEvents.AmountReserved reservation)
-    {
-        var release = new SessionCommands.Release(session, reservation.ReservationId, CreateRecoveredStep(reservation, "nothing was paid"))
-        {
-            // An operation that needed no payment may have run before the crash.
-            MayHaveRun = reservation.ChannelKey is null,
-        };
-        Append(Decide(release).Events);
-    }
-
-    private TraceStep CreateRecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
-        new(
-            0,
-            IsPayment(reservation) ? StepKinds.Payment : StepKinds.Tool,
-            reservation.Operation,
-            reservation.At,
-            _time.GetUtcNow() - reservation.At,
-            Amount.Zero(reservation.Amount.Currency),
-            false,
-            $"{ErrorCodes.Internal} the peer stopped during the call or did not receive the call's outcome: {outcome}",
-            null,
-            null
-        );
+    private void ReleaseRecovered(SessionId session, SessionEvents.AmountReserved reservation) =>
+        Append(Decide(InterruptedOperations.CreateRelease(session, reservation, _time.GetUtcNow())).Events);
 
     private sealed record RetryMissed(SessionId Session, string Key);
 
