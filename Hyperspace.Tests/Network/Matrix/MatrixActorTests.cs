@@ -147,7 +147,9 @@ public class MatrixActorTests : VirtualTimeTest
         alice.Disk.Repair();
         await (restarts ? alice.RestartAsync() : Task.CompletedTask);
         await Network.PassAsync(TimeSpan.FromSeconds(restarts ? 5 : 150));
-        Assert.Single(Index.Published);
+
+        // At a start, the republication of stored records can include the new record. The real index ignores the second copy.
+        Assert.Single(Index.Published.DistinctBy(record => record.Id));
     }
 
     [Theory]

@@ -56,8 +56,9 @@ class OnePeer(unittest.IsolatedAsyncioTestCase):
         self.client = HAPClient(self.peer.data)
         self.addAsyncCleanup(self.client.close)
 
-    async def wait_for_log(self, logs, text: str, seconds: float) -> None:
-        deadline = time.monotonic() + seconds
+    async def wait_for_log(self, logs, text: str) -> None:
+        # The deadline only guards against a hang. BatchTests checks on virtual time how soon the peer names a wait's cause.
+        deadline = time.monotonic() + 60
         while not any(text in line for line in logs.output):
             self.assertLess(time.monotonic(), deadline, logs.output)
             await asyncio.sleep(0.05)
@@ -169,7 +170,7 @@ class Mistakes(OnePeer):
             started = await self.client.recursive.serve("started", place)
             self.client.recursive.serve("dropped", place)
             kept = self.client.recursive.serve("kept", place)
-            await self.wait_for_log(logs, "'kept' has not started", 10)
+            await self.wait_for_log(logs, "'kept' has not started")
             await started.close()
             del kept, started
         self.assertEqual(["'dropped'", "'kept'"], [line.split()[3] for line in logs.output])
@@ -196,12 +197,12 @@ class Mistakes(OnePeer):
         self.assertRegex(logs.output[0], "already serves .*twice with another client")
         self.assertRegex(logs.output[1], "already serves .*twice. The new handler replaces")
 
-    async def test_handler_that_keeps_throwing_is_logged_at_the_caller_within_ten_seconds(self) -> None:
+    async def test_handler_that_keeps_throwing_is_logged_at_the_caller(self) -> None:
         with self.assertLogs("hap_sdk") as logs:
             await self.client.recursive.serve("divide", lambda task: 1 / 0)
             async with await self.client.state.begin(1) as session:
                 running = asyncio.ensure_future(self.client.recursive.run("a", "divide", session_id=session.id))
-                await self.wait_for_log(logs, "is blocked", 10)
+                await self.wait_for_log(logs, "is blocked")
                 await session.cancel()
                 await running
         self.assertIn("ZeroDivisionError", next(line for line in logs.output if "is blocked" in line))
