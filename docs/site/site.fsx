@@ -99,7 +99,6 @@ for folder in [ source; "artifacts/site" ] do
 stage "docs/README.md"
 for folder in [ "start"; "guides"; "concepts"; "reference" ] do
     writeSidebar folder "docs/README.md"
-writeSidebar "decisions" "docs/decisions/README.md"
 File.Copy("docs/site/docfx.json", createFile "docfx.json")
 File.Copy("docs/site/toc.yml", createFile "toc.yml")
 File.Copy("docs/site/main.css", createFile "template/public/main.css")

@@ -3,4 +3,3 @@
 - { name: Concepts, href: concepts/ }
 - { name: Reference, href: reference/ }
 - { name: "C# client", href: csharp/ }
-- { name: Decisions, href: decisions/ }
