@@ -10,7 +10,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
-cp "$here/agents/a2a-aspnetcore.cs" server.cs
+cp "$here/a2a-aspnetcore.cs" server.cs
 cat > client.mjs <<'JS'
 for (const method of ['GetTask', 'ListTaskPushNotificationConfigs', 'ListTaskPushNotificationConfig']) {
   const headers = { 'content-type': 'application/json', 'a2a-version': '1.0' };

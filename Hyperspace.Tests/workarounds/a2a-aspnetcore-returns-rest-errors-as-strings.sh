@@ -8,7 +8,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @a2a-js/sdk@1.3.0
-cp "$here/agents/a2a-aspnetcore.cs" server.cs
+cp "$here/a2a-aspnetcore.cs" server.cs
 cat > client.mjs <<'JS'
 import { JsonRpcTransportFactory, RestTransportFactory } from '@a2a-js/sdk/client';
 const clients = {
