@@ -42,6 +42,9 @@ public sealed class GuideTests : IDisposable
     public Task Team_setup_runs_as_printed() => RunAsync("docs/start/team.md");
 
     [ThoroughFact]
+    public Task Agent_guide_runs_as_printed() => RunAsync("docs/guides/agents.md");
+
+    [ThoroughFact]
     public Task SDK_guides_run_as_printed() => RunScriptAsync(Read("docs/guides/sdk.md"), Read("docs/guides/python.md"));
 
     [ThoroughFact]

@@ -12,12 +12,11 @@ const reply = (part, reason) => ({
 // Returns the answer to a reflection or an audit, which have one JSON object per run or lesson.
 function reflect(request) {
   const lines = request.split('\n\n')[1].split('\n').map(line => JSON.parse(line))
-  const proposals = lines.filter(line => line.correction).map(line => ({ when: 'a customer asks about a delivery', do: line.correction, for: [line.run] }))
+  const proposals = lines.filter(line => line.correction).map(line => ({ when: 'a ticket is about a voucher', do: line.correction, for: [line.run] }))
   const findings = lines.filter(line => line.lesson).map(({ lesson }) => ({ lesson, finding: 'none' }))
   return JSON.stringify({ lessons: [...proposals, ...findings] })
 }
 
-globalThis.prompt = 'Where is order 9?'
 globalThis.tools = { track: tool({ inputSchema: jsonSchema({ type: 'object' }), execute: async () => 'shipped' }) }
 globalThis.model = new MockLanguageModelV3({
   doGenerate: async ({ prompt, tools }) => {

@@ -66,6 +66,20 @@ start_search_server() {
   eventually curl -fs "$HYPERSPACE_SEARCH_URL"
 }
 
+# The sandbox's copy of the source tree has no history, which a git URL needs.
+commit_clone() {
+  git -C ~/hyperspace init --quiet
+  git -C ~/hyperspace add --all --force
+  git -C ~/hyperspace -c user.name=ada -c user.email=ada@example.org commit --quiet --message 'Copy the source tree'
+}
+
+# Runs each JavaScript block of a page as a program.
+run_samples() {
+  awk '/^```/ { file = $0 == "```js" ? "sample-" NR ".mjs" : ""; next } file { print >file }' "$1"
+  local sample
+  for sample in sample-*.mjs; do node "$sample" || return; done
+}
+
 add_teammate() {
   hyperspace setup
   (use_machine Second && hyperspace setup "$(last_ticket)")
@@ -136,7 +150,7 @@ check_earlier_work() {
   prints '"concurrency":64' hyperspace models list --json
 }
 
-# Runs a sample with the framework, model, tools and prompt that its reader already has.
+# Runs a sample with the framework, model and tools that its reader already has.
 run_with_own_agent() {
   ln -s "$SOURCE/sdk/typescript/node_modules/ai" node_modules/
   cp "$helpers/own-agent.mjs" .
