@@ -10,7 +10,7 @@ internal static class RunRequestTruncator
     private const int MaxTextLength = 65_536;
     private const int MinTextLength = 32;
     private const int MaxWordLength = 1000;
-    private static readonly string[] TextFields = ["input", "output", "observation", "thought", "error"];
+    private static readonly string[] TextFields = ["input", "output", "thought", "error"];
 
     /// <summary>Truncates the longest values of a run and its steps until the run fits.</summary>
     public static void Fit(JsonObject run)

@@ -59,14 +59,12 @@ public sealed record SelfImprovingRecordTrajectory(
     [MinLength(1), MaxLength(256)] string? User = null
 ) : IRequest<RecordedRun>;
 
-/// <summary>A step of a run to record. Either name or tool is required.</summary>
+/// <summary>A step of a run to record.</summary>
 /// <param name="Name">The tool ID, or a name for the action.</param>
-/// <param name="Tool">An alias for the name field.</param>
 /// <param name="Kind">The kind of step: "tool" for a tool call, or any other label.</param>
 /// <param name="Thought">The agent's reasoning for the step.</param>
 /// <param name="Input">The input of the step.</param>
 /// <param name="Output">The output of the step.</param>
-/// <param name="Observation">An alias for the output field.</param>
 /// <param name="Cost">The cost of the step.</param>
 /// <param name="Currency">The currency of the cost.</param>
 /// <param name="DurationMs">The duration of the step, in milliseconds.</param>
@@ -74,13 +72,11 @@ public sealed record SelfImprovingRecordTrajectory(
 /// <param name="Error">The error message, if the step failed.</param>
 [TakesBack(typeof(TraceStep))]
 public record RunStep(
-    [MaxLength(256)] string? Name = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(256)] string? Tool = null,
+    [MaxLength(256)] string Name,
     [MaxLength(64)] string Kind = "tool",
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(RunStep.MaxTextLength)] string? Thought = null,
     [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
     [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(RunStep.MaxTextLength)] JsonElement? Observation = null,
     decimal Cost = 0,
     [CurrencyCode] string Currency = "USDC",
     [Range(0.0, 86_400_000.0)] double DurationMs = 0,

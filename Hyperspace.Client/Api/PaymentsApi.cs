@@ -148,10 +148,7 @@ public sealed record SessionSettlement(
 /// <param name="OnChain">Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit.</param>
 /// <param name="ChainId">The EIP-155 chain ID.</param>
 /// <param name="CallRefunds">The total amount refunded for failed calls.</param>
-/// <param name="Settled">
-/// The amount that the escrow has released to the payee, or null if it is not known yet. If onChain is false, no money has moved, and this field only repeats
-/// onCredit for compatibility.
-/// </param>
+/// <param name="Settled">The amount that the escrow has released to the payee, or null if it is not known yet or the channel is on credit.</param>
 /// <param name="Refunded">The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer.</param>
 /// <param name="Signed">The highest cumulative amount that the payer has signed. Present only on the payer side.</param>
 /// <param name="InFlight">Whether a payment is in flight. Present only on the payer side.</param>

@@ -316,7 +316,7 @@ internal sealed class CirclesActor : JournaledActor
             var after = _state.Find(before.Id)!;
             var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Select(peer => peer.ToString());
             var report = new ChangeReport(after.Name, before.Log.Roster, after.Log.Roster, _services.Circles.GetNames(after), State.Now);
-            return new CircleChanged(ToView(after), report.Describe(change, connected, _services.Circles.GetOutdated(after)), key);
+            return new CircleChanged(ToView(after), report.Describe(change, connected), key);
         });
     }
 

@@ -217,7 +217,7 @@ internal static class ApiResults
             channel.OnChain,
             channel.ChainId,
             channel.CallRefunds.ToDecimal(),
-            channel.Phase == ChannelPhase.Closed ? channel.Settled.ToDecimal() : null,
+            channel is { OnChain: true, Phase: ChannelPhase.Closed } ? channel.Settled.ToDecimal() : null,
             channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
         )
         {
@@ -241,7 +241,7 @@ internal static class ApiResults
             channel.OnChain,
             channel.ChainId,
             channel.CallRefunds.ToDecimal(),
-            channel.OnChain || channel.Phase == ChannelPhase.Closed ? channel.Settled.ToDecimal() : null,
+            channel.OnChain ? channel.Settled.ToDecimal() : null,
             channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
         )
         {

@@ -177,10 +177,10 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
     private static TrajectoryStepView ToStepView(Dto.RunStep step) =>
         new(
             step.Kind,
-            step.Name ?? step.Tool ?? throw JsonRpcException.BadParams("Each step requires a 'name': the tool id or a description of the action."),
+            step.Name,
             step.Thought,
             step.Input.ToText(),
-            step.Output.ToText() ?? step.Observation.ToText(),
+            step.Output.ToText(),
             step.Cost.ToAmount(step.Currency),
             TimeSpan.FromMilliseconds(step.DurationMs),
             step.Ok,

@@ -69,7 +69,7 @@ internal static class ChannelCommand
             new("used", Money(channel.Spent)),
             new("call refunds", channel.CallRefunds > 0 ? Money(channel.CallRefunds) : null),
             // A credit channel moves no money.
-            new("settled", channel.OnChain ? Money(channel.Settled) : null),
+            new("settled", Money(channel.Settled)),
             new("refunded", channel.OnChain ? Money(channel.Refunded) : null),
             new("on credit", Money(channel.OnCredit)),
             new("ID", channel.ChannelId),

@@ -125,21 +125,6 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Member_on_an_earlier_version_is_named_by_the_status_and_by_a_removal_until_it_is_upgraded()
-    {
-        await JoinAsync("eve", await _ada.CallAsync(Colleague));
-        await Network.PassAsync(TimeSpan.FromSeconds(5));
-        var circles = _ada.Get<CurrentCircles>();
-        circles.Update(circles.State.Circles[0].Id, _bob.Id, new MemberProfile { DisplayName = "bob" });
-
-        Assert.StartsWith("bob runs an earlier version", await GetSyncProblemsAsync(_ada), StringComparison.Ordinal);
-        await AssertEffectAsync(_ada, new CircleRemove(Team, "eve"), "bob runs an earlier version");
-
-        await _bob.RestartAsync();
-        await Network.PollAsync(() => GetSyncProblemsAsync(_ada), problems => problems.Length == 0);
-    }
-
-    [Fact]
     public async Task Member_whose_connection_died_silently_honors_a_ticket()
     {
         var carol = await Network.StartAsync("carol");

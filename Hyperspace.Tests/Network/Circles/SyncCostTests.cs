@@ -416,22 +416,6 @@ public sealed class SyncCostTests : VirtualTimeTest
         Assert.Equal(lesson.Id, Assert.Single((await newcomer.CallAsync(new LessonsList())).Lessons).Id);
     }
 
-    [Fact]
-    public async Task Member_of_an_earlier_version_is_reported()
-    {
-        var records = _bob.Get<RecordExchange>();
-        var profile = MemberProfiles.Create("bob", [], "hyperspace/0.0.1", logRules: 1);
-
-        await records.PublishAsync(records.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), _circle, MemberProfiles.Slot));
-        await SettleAsync();
-
-        var problems = _ada.Get<CircleHealth>().GetProblems(_ada.Get<CurrentCircles>().State.Circles[0]);
-        Assert.Contains(
-            "bob runs an earlier version, which cannot exchange the records of 'team' with this peer.",
-            problems.Select(problem => problem.Problem)
-        );
-    }
-
     private static int CountCalls(TestPeer peer, string method) => peer.Rpc.Calls.Count(call => call.Method == method);
 
     private static bool Has(TestPeer peer, SignedEnvelope record) => peer.Get<RecordStore>().Find(record.Id) is not null;

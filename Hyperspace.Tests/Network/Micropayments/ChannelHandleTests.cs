@@ -24,7 +24,8 @@ public sealed class ChannelHandleTests : VirtualTimeTest
         await buyer.CallAsync(new MicropaymentsChannelTopUp(small, 0.004m));
         await buyer.PayAsync(small, 0.003m);
         var closed = await buyer.CallAsync(new MicropaymentsChannelClose(small));
-        Assert.Equal(("closed", 0.012m, 0.002m), (closed.Phase, closed.Settled, closed.Refunded));
+        Assert.Equal(("closed", 0.012m, 0.002m), (closed.Phase, closed.OnCredit, closed.Refunded));
+        Assert.Null(closed.Settled);
         Assert.Equal(ErrorCodes.ChannelNotFound, await buyer.PayAsync(small, 0.001m).ErrorCodeAsync());
 
         await (await buyer.BeginAsync(seller)).BuyAsync();

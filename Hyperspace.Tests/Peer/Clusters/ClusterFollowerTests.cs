@@ -229,7 +229,7 @@ public class ClusterFollowerTests(PostgresServer server)
         await leader.CallAsync("micropayments.channel.pay", payment);
         Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "spent"));
         await leader.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
-        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "settled"));
+        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "onCredit"));
     }
 
     [ThoroughFact]

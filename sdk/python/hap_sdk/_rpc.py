@@ -25,7 +25,7 @@ _PROTOCOL_ERRORS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FO
 
 # These methods record an agent's own values, so they accept any value.
 _RECORDING_METHODS = {"selfImproving.recordTrajectory", "agent.step"}
-_TEXT_FIELDS = {"input", "output", "observation", "thought", "error"}
+_TEXT_FIELDS = {"input", "output", "thought", "error"}
 _MAX_RUN_BYTES = 4_000_000
 _MAX_TEXT_LENGTH = 65_536
 _MIN_TEXT_LENGTH = 32

@@ -397,7 +397,7 @@ class RealPeers(TwoPeers):
                 self.assertRaisesRegex(HAPError, "PAYMENT_OVER_DEPOSIT", other.pay, 0.0003)
             for memo in ("42 tokens generated", "42 more tokens"):
                 self.assertEqual("accepted", channel.pay(0.003, memo).outcome)
-        self.assertEqual(("closed", 0.006, 4.994), (channel.phase, channel.settled, channel.refunded))
+        self.assertEqual(("closed", 0.006, 4.994), (channel.phase, channel.on_credit, channel.refunded))
 
     def test_subscriber_receives_a_published_message(self) -> None:
         with self.provider.gossip.subscribe("sdk-test") as messages:

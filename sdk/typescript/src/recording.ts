@@ -7,7 +7,7 @@ const maxBytes = 4_000_000
 const maxTextLength = 65_536
 const minTextLength = 32
 const maxWordLength = 1000
-const textFields = ['input', 'output', 'observation', 'thought', 'error']
+const textFields = ['input', 'output', 'thought', 'error']
 
 /** Returns a copy of a run that fits into a request. The peer shortens it further, and returns the warning. */
 export function fitRun(run: Fields): Fields {

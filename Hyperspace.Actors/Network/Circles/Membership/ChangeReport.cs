@@ -5,8 +5,8 @@ namespace Hyperspace.Actors.Network.Circles.Membership;
 /// <summary>Describes a change of roles by comparing the rosters before and after it, so that a command reports its actual effect.</summary>
 internal sealed class ChangeReport(string circle, Roster before, Roster after, CircleNames names, DateTimeOffset now)
 {
-    /// <summary>Returns one sentence for each effect, given the IDs of the connected peers and the members that run an earlier version.</summary>
-    public List<string> Describe(RoleChange change, IEnumerable<string> connected, IEnumerable<AdmittedPeer> outdated)
+    /// <summary>Returns one sentence for each effect, given the IDs of the connected peers.</summary>
+    public List<string> Describe(RoleChange change, IEnumerable<string> connected)
     {
         var offlineWriters = change.Peers.Except([.. connected, .. change.Compromised]).Where(StopsWriting);
         var revoked = before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null);
@@ -18,7 +18,6 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
             .. offlineWriters.Select(DescribeUnsent),
             .. remaining,
             .. revoked.OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
-            .. outdated.Select(member => $"{names.GetName(member.PeerId)} runs an earlier version, and may ignore this change until it is upgraded."),
         ];
     }
 

@@ -109,10 +109,6 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     public MemberProfile GetProfile(LocalCircle circle, AdmittedPeer member) =>
         MemberProfiles.Clean(_profiles.GetValueOrDefault((circle.Id, member.PeerId), member.Admission.Profile));
 
-    /// <summary>Returns the members that run an earlier revision of the circle protocol, and therefore exchange no records with this peer.</summary>
-    public List<AdmittedPeer> GetOutdated(LocalCircle circle) =>
-        [.. circle.Log.Roster.Members.Where(member => member.PeerId != self && GetProfile(circle, member).LogRules < MemberProfiles.LogRules)];
-
     /// <summary>Returns the names of a circle's current and former members.</summary>
     public CircleNames GetNames(LocalCircle circle) =>
         new(circle.Log.Roster, _profiles.Where(p => p.Key.CircleId == circle.Id).Select(p => (p.Key.PeerId, p.Value)));

@@ -73,22 +73,7 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
             );
         }
 
-        var outdated = circles.GetOutdated(circle);
-        foreach (var member in outdated)
-        {
-            var isForked = _forks.GetValueOrDefault((circle.Id, member.PeerId));
-            var missed = isForked ? " It also misses admissions and removals." : "";
-            yield return new(
-                isForked,
-                $"{names.GetName(member.PeerId)} runs an earlier version, which cannot exchange the records of '{name}' with this peer.{missed}",
-                "Upgrade that peer. It then catches up by itself, and need not join again."
-            )
-            {
-                IsAboutSync = true,
-            };
-        }
-
-        foreach (var member in roster.Members.Except(outdated).Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
+        foreach (var member in roster.Members.Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
         {
             yield return Broken(
                 $"'{name}' has a fork: this peer and {names.GetName(member.PeerId)} have membership logs that cannot be merged.",

@@ -69,7 +69,7 @@ internal sealed class CirclePuller
         }
         catch (RpcException e)
         {
-            return e.Status == RpcStatus.Unimplemented ? "The member runs an earlier version, which cannot exchange records with this one." : e.Message;
+            return e.Message;
         }
     }
 
