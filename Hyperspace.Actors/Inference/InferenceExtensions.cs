@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Inference.Buying;
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Inference.Providers;
 using Hyperspace.Actors.Inference.Sales;
-using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;

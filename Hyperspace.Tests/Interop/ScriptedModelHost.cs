@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;

@@ -69,6 +69,7 @@ public partial class ArchitectureTests
             "Delivery",
             "Reflection",
             "Hooks",
+            "Agents",
             "Followers",
             "Skills",
         ],

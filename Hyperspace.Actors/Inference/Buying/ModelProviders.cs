@@ -1,5 +1,5 @@
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Inference.Providers;
-using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;

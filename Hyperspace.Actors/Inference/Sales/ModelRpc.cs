@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Network.Access;

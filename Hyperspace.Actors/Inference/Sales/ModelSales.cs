@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;

@@ -1,6 +1,6 @@
 using Akka.Hosting;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;

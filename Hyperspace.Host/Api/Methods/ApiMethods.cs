@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Inference.Providers;
-using Hyperspace.Actors.Learning.Followers;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
-using Hyperspace.Actors.Learning.Followers;
+using Hyperspace.Actors.Learning.Agents;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Recursive.Common;

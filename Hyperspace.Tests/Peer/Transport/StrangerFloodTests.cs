@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Inference.Hosting;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;

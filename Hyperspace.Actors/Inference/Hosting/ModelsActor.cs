@@ -7,7 +7,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Inference.Hosting;
 
 /// <summary>Handles <see cref="ModelCommands"/>. It asks the backends for their models, and the tool registry persists and announces them.</summary>
 internal sealed class ModelsActor : HandlerActor

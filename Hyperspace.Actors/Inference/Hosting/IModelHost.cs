@@ -2,7 +2,7 @@ using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Inference.Hosting;
 
 /// <summary>Runs requests on this peer's backends, and shares each backend's slots fairly between buyers. It handles no payments.</summary>
 internal interface IModelHost : IModelSlots

@@ -13,7 +13,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
-namespace Hyperspace.Actors.Learning.Followers;
+namespace Hyperspace.Actors.Learning.Agents;
 
 /// <summary>The leader's state in its own process. A failure of the store is thrown. This type is thread-safe.</summary>
 internal sealed class LocalLeader(

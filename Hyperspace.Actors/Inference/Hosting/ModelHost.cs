@@ -6,7 +6,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Inference.Hosting;
 
 /// <inheritdoc cref="IModelHost"/>
 internal sealed class ModelHost(ToolCatalog catalog, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Learning.Followers;
+namespace Hyperspace.Actors.Learning.Agents;
 
 /// <summary>The leader's part in the calls that an agent makes on every run.</summary>
 internal interface ILeader : ILeaderState
