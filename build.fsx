@@ -72,7 +72,8 @@ let targets: (string * string * string list * (unit -> unit)) list =
       "contracts", "Compile the Solidity contracts with the pinned solc.", [],
       fun () ->
           run "npm" [ "--prefix"; solidity; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
-          run "node" [ Path.Combine(solidity, "compile.mjs") ]
+          for folder in [ solidity; "Hyperspace.Tests/contracts" ] do
+              run "node" [ Path.Combine(solidity, "compile.mjs"); folder ]
       "dashboard", "Build the dashboard into the static files that the peer serves.", [],
       fun () ->
           run "npm" [ "--prefix"; dashboard; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]

@@ -1,11 +1,11 @@
-// Compiles src/ with the pinned solc and writes each contract's {abi, bytecode} to compiled/. With --check, fails if compiled/ is out of date instead
-// of writing it.
+// Usage: node compile.mjs FOLDER [--check]
+// Compiles the folder's src/ with the pinned solc and writes each contract's {abi, bytecode} to its compiled/. With --check, fails if compiled/ is out of
+// date instead of writing it.
 import { readFileSync, readdirSync, writeFileSync, mkdirSync } from 'node:fs'
 import { join, dirname } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import solc from 'solc'
 
-const root = dirname(fileURLToPath(import.meta.url))
+const root = process.argv[2]
 const files = readdirSync(join(root, 'src')).filter(f => f.endsWith('.sol')).sort()
 const input = {
   language: 'Solidity',

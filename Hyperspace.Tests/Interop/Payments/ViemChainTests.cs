@@ -104,7 +104,7 @@ public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner
 
     private static IEnumerable<JsonElement> AbiOf(string contract) =>
         JsonSerializer
-            .Deserialize<JsonElement>(File.ReadAllBytes(Path.Combine(Contracts.Folder, "compiled", contract + ".json")))
+            .Deserialize<JsonElement>(File.ReadAllBytes(Contracts.PathOf(contract)))
             .GetProperty("abi")
             .EnumerateArray();
 }

@@ -13,7 +13,7 @@ using Hyperspace.Actors.Runtime.Identity;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A private anvil chain with the test token and both escrows from <c>solidity/</c>, deployed by our own client. The contract addresses are the same for every
+/// A private anvil chain with the test token and both escrows, deployed by our own client. The contract addresses are the same for every
 /// chain id. The product reaches the chain through <see cref="Proxy"/>, which has the limits of a public node. This type's own methods talk to anvil directly,
 /// and the proxy's lagging server sees their effects immediately. Disposing the chain kills both processes.
 /// </summary>

@@ -10,7 +10,7 @@ import { startProxy } from '../../../Hyperspace.Tests/Support/Interop/js/anvil/p
 
 const root = new URL('../../../', import.meta.url)
 const anvil = fileURLToPath(new URL('Hyperspace.Tests/Support/Interop/js/anvil/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil', root))
-const { abi, bytecode } = JSON.parse(readFileSync(new URL('Hyperspace.Actors/Micropayments/solidity/compiled/TestCctp.json', root)))
+const { abi, bytecode } = JSON.parse(readFileSync(new URL('Hyperspace.Tests/contracts/compiled/TestCctp.json', root)))
 
 /** The age of the finalized block, in blocks. As on a rollup, its state is pruned. */
 export const finality = 200

@@ -3,7 +3,7 @@
 //   node base-chain.mjs RPC_URL mint ADDRESS UNITS   gives an account tokens
 //   node base-chain.mjs RPC_URL gas ADDRESS          gives an account ether
 //   node base-chain.mjs RPC_URL balance ADDRESS      prints an account's tokens
-// HYPERSPACE_TEST_CONTRACTS names a folder whose compiled contracts replace those of the same name in solidity/compiled.
+// HYPERSPACE_TEST_CONTRACTS names a folder whose compiled contracts replace those of the same name in Hyperspace.Tests/contracts/compiled.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { multicall3Bytecode } from './node_modules/viem/_esm/constants/contracts.js'
@@ -14,7 +14,7 @@ const chain = anvil(url)
 
 function bytecode(name) {
   const replacement = process.env.HYPERSPACE_TEST_CONTRACTS && join(process.env.HYPERSPACE_TEST_CONTRACTS, `${name}.json`)
-  const path = replacement && existsSync(replacement) ? replacement : new URL(`../../../../../Hyperspace.Actors/Micropayments/solidity/compiled/${name}.json`, import.meta.url)
+  const path = replacement && existsSync(replacement) ? replacement : new URL(`../../../../contracts/compiled/${name}.json`, import.meta.url)
   return JSON.parse(readFileSync(path)).bytecode
 }
 
