@@ -64,7 +64,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         _executor = executor;
         _execution = new TaskExecution(_id);
         _subscribers = new TaskSubscribers(CreateReply);
-        Recover<ITaskEvent>(Apply);
+        Recover<TaskEvent>(Apply);
         Recover<RecoveryCompleted>(_ => OnRecovered());
 
         Command<TaskCommands.Run>(Run);
@@ -184,7 +184,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Execute(_execution.OnRecovered(Now));
     }
 
-    private void Apply(ITaskEvent evt) => _execution = _execution.Apply(evt);
+    private void Apply(TaskEvent evt) => _execution = _execution.Apply(evt);
 
     /// <summary>Stores the state machine's new state and performs the actions that it has queued for the task.</summary>
     /// <param name="decided">The state after the decision.</param>
@@ -206,7 +206,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         switch (effect)
         {
             case TaskEffects.Persist write:
-                PersistAllFor<ITaskEvent>(waiter ?? ActorRefs.Nobody, [.. write.Events.Select(evt => StepText.Pack(state, evt))], Apply, () =>
+                PersistAllFor<TaskEvent>(waiter ?? ActorRefs.Nobody, [.. write.Events.Select(evt => StepText.Pack(state, evt))], Apply, () =>
                     OnPersisted(write, waiter)
                 );
                 break;
@@ -587,7 +587,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
         else if (task.Ratings.IsNew(rating))
         {
-            PersistAllFor<ITaskEvent>(sender, [rating], Apply, () => sender.Tell(WorkerCredit.Count(_services.Outcomes, task, rating)));
+            PersistAllFor<TaskEvent>(sender, [rating], Apply, () => sender.Tell(WorkerCredit.Count(_services.Outcomes, task, rating)));
         }
         else
         {

@@ -29,7 +29,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? replicate
     }
 
     /// <summary>Handles one persisted event.</summary>
-    public void Apply(IToolRegistryEvent evt)
+    public void Apply(ToolRegistryEvent evt)
     {
         if (evt is ToolAdded added)
         {

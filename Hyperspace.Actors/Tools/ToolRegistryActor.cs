@@ -47,7 +47,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         _cards = cards;
 
         Recover<SnapshotOffer>(offer => _state = (ToolRegistryState)offer.Snapshot);
-        Recover<IToolRegistryEvent>(evt => _state = _state.Apply(evt));
+        Recover<ToolRegistryEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Start());
 
         Command<ToolCommands.Register>(command => RequireFullProfile(() => Register(command)));
@@ -338,7 +338,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         });
     }
 
-    private void LogEvent(IToolRegistryEvent evt)
+    private void LogEvent(ToolRegistryEvent evt)
     {
         switch (evt)
         {
@@ -357,7 +357,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Apply(IToolRegistryEvent evt)
+    private void Apply(ToolRegistryEvent evt)
     {
         _state = _state.Apply(evt);
         SaveSnapshotEvery(SnapshotInterval, () => _state);
@@ -368,7 +368,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         }
     }
 
-    private void NotifyConnector(IToolRegistryEvent evt)
+    private void NotifyConnector(ToolRegistryEvent evt)
     {
         if (evt is McpServerAdded added)
         {

@@ -50,7 +50,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         _polling = polling;
         _time = time;
         Recover<SnapshotOffer>(offer => _state = (ChainState)offer.Snapshot);
-        Recover<IChainEvent>(evt => _state = _state.Apply(evt));
+        Recover<ChainEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Resume());
         Command<ChainCommands.Submit>(OnSubmit);
         Command<ChainCommands.Get>(get => Sender.Tell((object?)_state.Find(get.IntentId)?.ToView() ?? IntentNotFound(get.IntentId)));
@@ -197,7 +197,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             return;
         }
 
-        void ApplyEvent(IChainEvent evt)
+        void ApplyEvent(ChainEvent evt)
         {
             _state = _state.Apply(evt);
             ReplyToWaiters(evt.IntentId);

@@ -5,17 +5,17 @@ namespace Hyperspace.Actors.Micropayments.Chain;
 /// <summary>
 /// A persisted event that records the progress of a transaction intent. An intent is this peer's request to execute a transaction exactly once.
 /// </summary>
-internal interface IChainEvent
+internal closed record ChainEvent
 {
     /// <summary>The ID of the intent.</summary>
-    string IntentId { get; }
+    public abstract string IntentId { get; init; }
 }
 
 /// <summary>The persisted events of <see cref="ChainState"/>.</summary>
 internal static class ChainEvents
 {
     /// <summary>An event that records a new request to execute a transaction. Nothing has been signed or sent yet.</summary>
-    internal sealed record Submitted(string IntentId, ulong ChainId, ReadOnlyMemory<byte> To, ReadOnlyMemory<byte> Data, DateTimeOffset At) : IChainEvent;
+    internal sealed record Submitted(string IntentId, ulong ChainId, ReadOnlyMemory<byte> To, ReadOnlyMemory<byte> Data, DateTimeOffset At) : ChainEvent;
 
     /// <summary>
     /// An event that records that a transaction was signed and can now be sent. Every resend uses the same bytes. The transaction may later be replaced by one
@@ -31,7 +31,7 @@ internal static class ChainEvents
         ReadOnlyMemory<byte> Raw,
         ReadOnlyMemory<byte> Hash,
         DateTimeOffset At
-    ) : IChainEvent;
+    ) : ChainEvent;
 
     /// <summary>An event that records that a transaction, or one of its replacements, was executed and has the required number of confirmations.</summary>
     internal sealed record Executed(
@@ -43,11 +43,11 @@ internal static class ChainEvents
         ulong GasUsed,
         BigInteger FeeWei,
         DateTimeOffset At
-    ) : IChainEvent;
+    ) : ChainEvent;
 
     /// <summary>
     /// An event that records that a requested transaction will never be executed. Either the contract reverts the call, or another program has used the
     /// transaction's nonce.
     /// </summary>
-    internal sealed record Rejected(string IntentId, string Reason, DateTimeOffset At) : IChainEvent;
+    internal sealed record Rejected(string IntentId, string Reason, DateTimeOffset At) : ChainEvent;
 }

@@ -116,4 +116,4 @@ internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert =
 /// <param name="Events">The events to persist first, in a single write.</param>
 /// <param name="Send">The intents whose newest transaction is sent after the events are persisted.</param>
 /// <param name="State">The state with transient observations applied. The events are applied on top of this state.</param>
-internal sealed record ChainDecision(IReadOnlyList<IChainEvent> Events, IReadOnlyList<string> Send, ChainState State);
+internal sealed record ChainDecision(IReadOnlyList<ChainEvent> Events, IReadOnlyList<string> Send, ChainState State);

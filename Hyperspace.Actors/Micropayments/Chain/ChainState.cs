@@ -105,7 +105,7 @@ internal sealed record ChainState
     {
         var poll = new PendingTransactionPolicy(chain, result, wallet, times, now);
         var state = this;
-        var events = new List<IChainEvent>();
+        var events = new List<ChainEvent>();
         var send = new List<string>();
 
         // A response can arrive late, after an actor restart, so use the current state of the intents.
@@ -153,7 +153,7 @@ internal sealed record ChainState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public ChainState Apply(IChainEvent evt) =>
+    public ChainState Apply(ChainEvent evt) =>
         evt switch
         {
             ChainEvents.Submitted e => this with
@@ -164,7 +164,6 @@ internal sealed record ChainState
             ChainEvents.Signed e => ApplySigned(e),
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),
             ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectionReason = e.Reason }),
-            _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of blockchain transactions."),
         };
 
     /// <summary>Records an attempt to send the latest signed version of a requested transaction. If the attempt failed, also records the error.</summary>

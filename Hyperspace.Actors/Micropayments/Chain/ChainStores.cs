@@ -12,6 +12,6 @@ public static class ChainStores
         {
             JournalFormats = [("chain", () => ChainJournal.Format)],
             GetRetentionRules = () =>
-                [new(Journals.Payments, "chain-transactions") { Apply = (_, state, evt) => ((ChainState?)state ?? new()).Apply((IChainEvent)evt) }],
+                [new(Journals.Payments, "chain-transactions") { Apply = (_, state, evt) => ((ChainState?)state ?? new()).Apply((ChainEvent)evt) }],
         };
 }

@@ -24,7 +24,7 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
     /// <param name="hasLowestNonce">
     /// Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.
     /// </param>
-    public (IChainEvent? Event, bool Send, ChainIntent Updated) Evaluate(ChainIntent intent, bool hasLowestNonce)
+    public (ChainEvent? Event, bool Send, ChainIntent Updated) Evaluate(ChainIntent intent, bool hasLowestNonce)
     {
         var newest = intent.Signed[^1];
         if (result.MinedTransactions.TryGetValue(intent.Id, out var mined))

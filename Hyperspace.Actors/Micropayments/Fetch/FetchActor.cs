@@ -53,7 +53,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         _timeouts = timeouts;
 
         Recover<SnapshotOffer>(offer => _state = ((FetchSnapshot)offer.Snapshot).ToState());
-        Recover<IFetchEvent>(evt => _state = _state.Apply(evt));
+        Recover<FetchEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer(nameof(CheckAuthorizations), new CheckAuthorizations(), _timeouts.SweepInterval));
 
         Command<FetchCommands.Fetch>(Fetch);

@@ -121,7 +121,7 @@ internal sealed partial class FetchCall
         isResend |= response is { WasResent: true };
         FetchFaults.Hit(FetchFaults.Answered);
         var verdict = response is null ? null : PaymentVerdict.FromResponse(response);
-        IFetchEvent? evt = verdict switch
+        FetchEvent? evt = verdict switch
         {
             { IsPaid: true } => new FetchEvents.Paid(signed.Key, signed.Number, verdict.Reference),
 
@@ -151,7 +151,7 @@ internal sealed partial class FetchCall
     }
 
     // Returns the updated authorization, or the given one if there is no outcome or it was not recorded.
-    private async Task<Authorization> RecordOutcomeAsync(Authorization authorization, IFetchEvent? outcome)
+    private async Task<Authorization> RecordOutcomeAsync(Authorization authorization, FetchEvent? outcome)
     {
         if (outcome is null)
         {

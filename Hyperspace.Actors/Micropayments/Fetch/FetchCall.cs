@@ -127,7 +127,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         return services.GetReservation(signed?.SessionId ?? command.SessionId, id, call.Url, input, ComputeFingerprint(command), _startedAt);
     }
 
-    private async Task<Reply<Authorization>> RecordAsync(IFetchEvent evt)
+    private async Task<Reply<Authorization>> RecordAsync(FetchEvent evt)
     {
         try
         {
@@ -197,4 +197,4 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 }
 
 /// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>
-internal sealed record PersistFetchEvent(IFetchEvent Event);
+internal sealed record PersistFetchEvent(FetchEvent Event);

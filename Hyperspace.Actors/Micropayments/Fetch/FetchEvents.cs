@@ -3,13 +3,13 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>A persisted event of a paid fetch.</summary>
-internal interface IFetchEvent
+internal closed record FetchEvent
 {
     /// <summary>The call's idempotency key.</summary>
-    string Key { get; }
+    public abstract string Key { get; init; }
 
     /// <summary>The number of the payment authorization. The authorizations of one call are numbered starting at 1.</summary>
-    int Number { get; }
+    public abstract int Number { get; init; }
 }
 
 /// <summary>The persisted events of the HTTP requests that this peer pays for. Each event is persisted before it takes effect.</summary>
@@ -55,26 +55,26 @@ internal static class FetchEvents
         string Header,
         string Credential,
         long AtMs
-    ) : IFetchEvent;
+    ) : FetchEvent;
 
     /// <summary>Stripe created the payment token for an authorization. The token is sent to the server only after this event is persisted.</summary>
     /// <param name="Key">The call's idempotency key.</param>
     /// <param name="Number">The sequence number of the authorization within the call.</param>
     /// <param name="Credential">The header value that contains the token, which replaces the empty credential of <see cref="Authorized"/>.</param>
-    public sealed record Minted(string Key, int Number, string Credential) : IFetchEvent;
+    public sealed record Minted(string Key, int Number, string Credential) : FetchEvent;
 
     /// <summary>The server rejected a payment authorization. The server could still collect the payment until the authorization expires.</summary>
-    public sealed record Refused(string Key, int Number) : IFetchEvent;
+    public sealed record Refused(string Key, int Number) : FetchEvent;
 
     /// <summary>The server, the chain or Stripe confirmed that an authorization was paid.</summary>
     /// <param name="Key">The call's idempotency key.</param>
     /// <param name="Number">The sequence number of the authorization within the call.</param>
     /// <param name="Reference">The server's payment reference, such as a transaction hash, or null if the server returned none.</param>
-    public sealed record Paid(string Key, int Number, string? Reference) : IFetchEvent;
+    public sealed record Paid(string Key, int Number, string? Reference) : FetchEvent;
 
     /// <summary>
     /// A payment authorization was not used, so the amount reserved for it is released. Either the authorization was never sent, or it has expired. In the
     /// second case, the chain or Stripe has confirmed that no payment was collected.
     /// </summary>
-    public sealed record Unused(string Key, int Number) : IFetchEvent;
+    public sealed record Unused(string Key, int Number) : FetchEvent;
 }

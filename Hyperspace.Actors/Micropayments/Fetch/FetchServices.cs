@@ -45,7 +45,7 @@ internal sealed record FetchServices(
         };
 
     /// <summary>Queries Stripe or the chain for an authorization's outcome. Returns null if the outcome is not known yet.</summary>
-    public async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
+    public async Task<FetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
         if (!authorization.HasCredential)

@@ -158,7 +158,7 @@ internal sealed record FetchState
     /// unused. The new authorization must also have a unique nonce, because some servers issue the same challenge to two calls. Without this check, one
     /// transfer would count as payment for both calls.
     /// </summary>
-    public bool Accepts(IFetchEvent evt)
+    public bool Accepts(FetchEvent evt)
     {
         var known = Find(evt.Key, evt.Number);
         var earlier = Calls.GetValueOrDefault(evt.Key, []);
@@ -174,7 +174,7 @@ internal sealed record FetchState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public FetchState Apply(IFetchEvent evt) =>
+    public FetchState Apply(FetchEvent evt) =>
         evt switch
         {
             FetchEvents.Authorized e => Prune(e.AtMs).With(e),
@@ -182,7 +182,6 @@ internal sealed record FetchState
             FetchEvents.Refused => With(evt, FetchOutcome.Refused, null),
             FetchEvents.Paid e => With(evt, FetchOutcome.Paid, e.Reference),
             FetchEvents.Unused => With(evt, FetchOutcome.Unused, null),
-            _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType().Name} in the journal of paid HTTP requests."),
         };
 
     /// <summary>Returns the payment authorization that belongs to a budget reservation, or null if there is none.</summary>
@@ -208,7 +207,7 @@ internal sealed record FetchState
         return this with { Calls = Calls.SetItem(minted.Key, call.SetItem(index, ready)) };
     }
 
-    private FetchState With(IFetchEvent evt, FetchOutcome outcome, string? reference)
+    private FetchState With(FetchEvent evt, FetchOutcome outcome, string? reference)
     {
         var call = Calls[evt.Key];
         return this with

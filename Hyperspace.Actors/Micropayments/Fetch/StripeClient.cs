@@ -83,7 +83,7 @@ internal sealed class StripeClient : IDisposable
     /// <param name="hasExpired">Whether the token has expired, according to the local clock.</param>
     /// <param name="cancellationToken">A token that cancels the request.</param>
     /// <exception cref="HttpRequestException">The request to Stripe failed. The message contains the reason.</exception>
-    public async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
+    public async Task<FetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
         var id = MppOffers.GetStripeToken(signed.Credential);

@@ -195,7 +195,7 @@ internal sealed partial class LedgerActor : JournaledActor, IWithTimers
                 + $"Check the disk that holds the data directory, then try again. Reason: {e.Message}"
         );
 
-    private void PersistEvent(object evt, IActorRef replyTo, Action then) => PersistFor(replyTo, evt, e =>
+    private void PersistEvent(RoundEvent evt, IActorRef replyTo, Action then) => PersistFor(replyTo, evt, e =>
         {
             _state = _state.Apply(e);
             SaveSnapshotEvery(SnapshotEvery, () => new RoundSnapshot(_state));

@@ -51,12 +51,12 @@ internal static class Postings
     /// </summary>
     public static string GetBookId(string persistenceId, object evt)
     {
-        if (evt is IChainEvent intent)
+        if (evt is ChainEvent intent)
         {
             return $"{persistenceId}/{intent.IntentId}";
         }
 
-        if (evt is IFetchEvent fetch)
+        if (evt is FetchEvent fetch)
         {
             return string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}");
         }

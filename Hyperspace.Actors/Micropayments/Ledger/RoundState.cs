@@ -55,7 +55,7 @@ internal sealed record RoundState
             ? start.ToUnixTimeMilliseconds()
             : null;
 
-    public RoundState Apply(object evt) =>
+    public RoundState Apply(RoundEvent evt) =>
         evt switch
         {
             LedgerEvents.RoundClosed e => this with { LastStartMs = e.StartMs, Through = e.Through, Unpublished = Unpublished.Add(e) },
@@ -64,7 +64,6 @@ internal sealed record RoundState
                 Unpublished = Unpublished.RemoveAll(u => u.StartMs == e.StartMs),
                 Recent = [.. Recent.Concat(e.Records).TakeLast(SettlementLimits.MaxRecentRecords)],
             },
-            _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for settlement rounds.", nameof(evt)),
         };
 }
 

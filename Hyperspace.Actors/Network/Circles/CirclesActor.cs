@@ -38,12 +38,12 @@ internal sealed class CirclesActor : JournaledActor
         _services = services;
         _state = new CirclesState(services.Identity.PeerId.ToString());
         _signer = CreateSigner(services.Identity.Keys);
-        Recover<ICircleEvent>(evt => _state = _state.Apply(evt));
+        Recover<CircleEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => services.Circles.Update(_state));
 
         Command<CircleCommands.Create>(Create);
         Command<CircleCommands.Invite>(InviteWhenReachable);
-        Command<CircleCommands.ListTickets>(m => Execute(State.AsMember(m.Name, _ => Array.Empty<ICircleEvent>()), () => ListTickets(m.Name)));
+        Command<CircleCommands.ListTickets>(m => Execute(State.AsMember(m.Name, _ => Array.Empty<CircleEvent>()), () => ListTickets(m.Name)));
         Command<CircleCommands.Revoke>(m => ExecuteAndAnnounce(m.Name, State.Revoke(m, _signer), () => ListTickets(m.Name)));
         Command<CircleCommands.Join>(m => services.Joins.JoinAsync(m).PipeTo(Sender, success: reply => reply.ToMessage()));
         Command<CircleCommands.SetRole>(SetRole);
@@ -154,7 +154,7 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Forget(string circleId)
     {
-        ICircleEvent[] events = State.Find(circleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(circleId)] : [];
+        CircleEvent[] events = State.Find(circleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(circleId)] : [];
         Execute(events, Done);
     }
 
@@ -252,11 +252,11 @@ internal sealed class CirclesActor : JournaledActor
     }
 
     // Only the members can know that the key was replaced, so the reply waits for them.
-    private void ExecuteRecovery(Reply<ICircleEvent[]> decision, Func<LocalCircle> getCircle) => Execute(decision, (IActorRef replyTo) =>
+    private void ExecuteRecovery(Reply<CircleEvent[]> decision, Func<LocalCircle> getCircle) => Execute(decision, (IActorRef replyTo) =>
         {
             var circle = getCircle();
             var members = circle.Log.Roster.Members.Where(member => member.PeerId != _state.Self).Select(member => PeerId.Parse(member.PeerId));
-            var report = new Continue(() => Execute(State.AsMember(circle.Name, _ => Array.Empty<ICircleEvent>()), () => GetView(circle.Name)));
+            var report = new Continue(() => Execute(State.AsMember(circle.Name, _ => Array.Empty<CircleEvent>()), () => GetView(circle.Name)));
             Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).PipeTo(Self, replyTo, success: _ => report);
         });
 
@@ -354,7 +354,7 @@ internal sealed class CirclesActor : JournaledActor
             .PipeTo(Self, Sender, Finish, e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
     }
 
-    private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) =>
+    private void Execute(Reply<CircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) =>
         {
             var reply = createReply();
             PeerCluster.WaitUntilAppliedAsync(Context.System).PipeTo(replyTo, Self, () => reply);
@@ -364,7 +364,7 @@ internal sealed class CirclesActor : JournaledActor
     /// Executes a membership change, and replies only after the local views and the connected members have received it. After the reply, none of
     /// them sends data to a removed member.
     /// </summary>
-    private void ExecuteAndAnnounce(string name, Reply<ICircleEvent[]> decision, Func<object> createReply)
+    private void ExecuteAndAnnounce(string name, Reply<CircleEvent[]> decision, Func<object> createReply)
     {
         var circle = _state.FindByName(name);
         Execute(decision, (IActorRef replyTo) =>
@@ -408,7 +408,7 @@ internal sealed class CirclesActor : JournaledActor
         }
     }
 
-    private void Execute(Reply<ICircleEvent[]> decision, Action<IActorRef> reply)
+    private void Execute(Reply<CircleEvent[]> decision, Action<IActorRef> reply)
     {
         var replyTo = Sender;
         if (decision.IsRefused)

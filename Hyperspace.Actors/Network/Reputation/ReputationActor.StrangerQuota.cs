@@ -24,7 +24,7 @@ internal sealed partial class ReputationActor
         }
     }
 
-    private void PersistWithinQuota(IReadOnlyList<IReputationEvent> events, Action onApplied)
+    private void PersistWithinQuota(IReadOnlyList<ReputationEvent> events, Action onApplied)
     {
         var entries = events.Sum(CountStrangerEntries);
         if (entries > 0 && _strangerWrites < ReputationLimits.MaxStrangerWrites && _strangerEntries + entries <= ReputationLimits.MaxStoredStrangerEntries)
@@ -54,7 +54,7 @@ internal sealed partial class ReputationActor
         }
     }
 
-    private int CountStrangerEntries(IReputationEvent e) =>
+    private int CountStrangerEntries(ReputationEvent e) =>
         e switch
         {
             ReplaysUpdated update => update.Replays.Count(replay => _state.IsStranger(replay.PeerId)),

@@ -72,7 +72,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);
         _state = empty;
 
-        Recover<IReputationEvent>(e =>
+        Recover<ReputationEvent>(e =>
         {
             _state = _state.Apply(e);
             _strangerEntries += CountStrangerEntries(e);
@@ -364,7 +364,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         });
     }
 
-    private void Apply(IReputationEvent e)
+    private void Apply(ReputationEvent e)
     {
         _state = _state.Apply(e);
         SaveSnapshotEvery(EventsPerSnapshot, BeginSnapshot);

@@ -6,17 +6,17 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An event in the reputation journal.</summary>
-internal interface IReputationEvent : ISyncedOnDemand
+internal closed record ReputationEvent : ISyncedOnDemand
 {
     /// <summary>The local time at which the event occurred.</summary>
-    DateTimeOffset At { get; }
+    public abstract DateTimeOffset At { get; init; }
 }
 
 /// <summary>
 /// An event that updates, for one reputation check, how often each peer's published outcomes passed and failed the check. It lists only the peers whose counts
 /// changed.
 /// </summary>
-internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : IReputationEvent;
+internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : ReputationEvent;
 
 /// <summary>An event that records the result of a call that this peer made to a remote peer.</summary>
 /// <param name="PeerId">The provider's peer id.</param>
@@ -24,7 +24,7 @@ internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Repla
 /// <param name="Paid">Whether the call was paid for.</param>
 /// <param name="At">The time when the call finished.</param>
 /// <param name="Receipt">The receipt, or null if there is none.</param>
-internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, SignedReceipt? Receipt) : IReputationEvent
+internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, SignedReceipt? Receipt) : ReputationEvent
 {
     /// <summary>Whether the provider rejected the call's arguments.</summary>
     public bool IsRejected { get; init; }
@@ -37,7 +37,7 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 /// An event that turns some of a provider's answered calls into failures, because their run failed. A negative count turns them back. A count below 1
 /// ends a series of failed runs.
 /// </summary>
-internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent
+internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : ReputationEvent
 {
     /// <summary>The audience of the judged run.</summary>
     public Audience Audience { get; init; } = Audience.Public;
@@ -51,7 +51,7 @@ internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffs
 /// <param name="Rater">The peer id of the payer that gave the rating.</param>
 /// <param name="Entry">The rating.</param>
 /// <param name="At">The time when the rating was received.</param>
-internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : IReputationEvent
+internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : ReputationEvent
 {
     /// <summary>
     /// Specifies which calls a local agent's rating covers. The rating replaces the success or failure that was recorded for each of those calls. If the value

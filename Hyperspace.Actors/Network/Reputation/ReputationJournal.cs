@@ -33,7 +33,7 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
     }
 }
 
-/// <summary>The journal serialization of <see cref="IReputationEvent"/> records and of the reputation snapshot.</summary>
+/// <summary>The journal serialization of <see cref="ReputationEvent"/> records and of the reputation snapshot.</summary>
 internal static class ReputationJournal
 {
     private static readonly RecordMapper Mapper = new RecordMapper()

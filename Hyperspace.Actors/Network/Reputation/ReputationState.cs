@@ -267,7 +267,7 @@ internal sealed class ReputationState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public ReputationState Apply(IReputationEvent e)
+    public ReputationState Apply(ReputationEvent e)
     {
         var next = e switch
         {
@@ -277,7 +277,6 @@ internal sealed class ReputationState
             CallRecorded call => ApplyCall(call),
             AnswersJudgedWrong judged => ApplyToCalls(judged),
             RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
-            _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
         };
         return next.EnforceLimits(e.At);
     }

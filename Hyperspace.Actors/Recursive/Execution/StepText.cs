@@ -40,7 +40,7 @@ internal static class StepText
     }
 
     /// <summary>Returns an event in the form in which it is persisted.</summary>
-    public static ITaskEvent Pack(TaskState? task, ITaskEvent evt)
+    public static TaskEvent Pack(TaskState? task, TaskEvent evt)
     {
         if (task is null || evt is not TaskEvents.StepStarted { Input: { Length: >= MinLength } input } started)
         {

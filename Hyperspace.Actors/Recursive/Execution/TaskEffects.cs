@@ -18,7 +18,7 @@ internal interface ITaskEffect;
 internal static class TaskEffects
 {
     /// <summary>An action that persists events atomically, applies them, and then calls <see cref="TaskExecution.OnPersisted"/>.</summary>
-    public sealed record Persist(ImmutableArray<ITaskEvent> Events) : ITaskEffect
+    public sealed record Persist(ImmutableArray<TaskEvent> Events) : ITaskEffect
     {
         /// <summary>The steps to cancel after the event that ends the task has been persisted.</summary>
         public ImmutableArray<StepState> StepsToCancel { get; init; } = [];

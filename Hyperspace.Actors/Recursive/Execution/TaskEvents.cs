@@ -9,13 +9,13 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>A task event that is persisted to the journal.</summary>
-internal interface ITaskEvent : ISyncedOnDemand;
+internal closed record TaskEvent : ISyncedOnDemand;
 
 /// <summary>The events from which a task's state is rebuilt.</summary>
 internal static class TaskEvents
 {
     /// <summary>The task was created.</summary>
-    public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : ITaskEvent
+    public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : TaskEvent
     {
         /// <summary>False if the task began before accounts existed, and therefore has a session of its own.</summary>
         public bool HasAccount { get; init; } = true;
@@ -25,13 +25,13 @@ internal static class TaskEvents
     }
 
     /// <summary>Another caller repeated the request of a handler's task, and awaits that task too. The session is null if that caller is no handler.</summary>
-    public sealed record Joined(SessionId? HandlerSessionId) : ITaskEvent;
+    public sealed record Joined(SessionId? HandlerSessionId) : TaskEvent;
 
     /// <summary>The caller canceled the request that awaits the task, or repeated that request.</summary>
-    public sealed record Interrupted(bool IsInterrupted) : ITaskEvent;
+    public sealed record Interrupted(bool IsInterrupted) : TaskEvent;
 
     /// <summary>An attempt at a step started. The worker is null if the step is a nested plan or an approval.</summary>
-    public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
+    public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : TaskEvent
     {
         /// <summary>The worker's price at the time of selection, in micro-units of the task's currency, or null if it is unknown.</summary>
         public ulong? PriceMicro { get; init; }
@@ -41,7 +41,7 @@ internal static class TaskEvents
     }
 
     /// <summary>An attempt at a step ended. If this task resumes an earlier task, attempt 0 can hold an outcome copied from that task.</summary>
-    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent
+    public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : TaskEvent
     {
         /// <inheritdoc cref="TaskStepView.Text"/>
         public string? Text { get; init; }
@@ -72,25 +72,25 @@ internal static class TaskEvents
     }
 
     /// <summary>A step took over its cost from the tasks that this task resumes. The worker is that of a reused result, or null.</summary>
-    public sealed record StepInherited(string StepId, Amount Cost, ToolId? Worker) : ITaskEvent;
+    public sealed record StepInherited(string StepId, Amount Cost, ToolId? Worker) : TaskEvent;
 
     /// <summary>A step kept the call that carried its last answer in the task that this task resumes.</summary>
-    public sealed record AnswerKept(string StepId, ToolId Worker, string Input, ulong? PriceMicro) : ITaskEvent;
+    public sealed record AnswerKept(string StepId, ToolId Worker, string Input, ulong? PriceMicro) : TaskEvent;
 
     /// <summary>A second worker was given a slow step. The first answer completes the step.</summary>
-    public sealed record BackupStarted(string StepId, ToolId Worker, string Input, ulong PriceMicro, DateTimeOffset At) : ITaskEvent;
+    public sealed record BackupStarted(string StepId, ToolId Worker, string Input, ulong PriceMicro, DateTimeOffset At) : TaskEvent;
 
     /// <summary>A subtask's open questions changed. The subtask runs the step's nested plan.</summary>
-    public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions, DateTimeOffset At) : ITaskEvent;
+    public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions, DateTimeOffset At) : TaskEvent;
 
     /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
-    public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
+    public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : TaskEvent;
 
     /// <summary>The task's cost was charged. If part of the cost may still be refunded, the event is persisted again later with the corrected cost.</summary>
-    public sealed record Settled(Amount Spent, bool MayBeRefunded = false) : ITaskEvent;
+    public sealed record Settled(Amount Spent, bool MayBeRefunded = false) : TaskEvent;
 
     /// <summary>The answers of the ended task, or of one step, were judged. The score is null for a run without a verdict.</summary>
-    public sealed record Rated(RatedWork Work, double? Score, DateTimeOffset At) : ITaskEvent
+    public sealed record Rated(RatedWork Work, double? Score, DateTimeOffset At) : TaskEvent
     {
         /// <summary>The step, or null for all steps.</summary>
         public string? StepId { get; init; }

@@ -91,7 +91,7 @@ internal sealed record TaskExecution(TaskId Id)
     public (TaskExecution Next, ImmutableList<ITaskEffect> Effects) TakeEffects() => (this with { Effects = [] }, Effects);
 
     /// <summary>Applies a persisted or recovered event.</summary>
-    public TaskExecution Apply(ITaskEvent evt)
+    public TaskExecution Apply(TaskEvent evt)
     {
         var state = TaskState.Apply(State, evt);
         var changed = evt switch
@@ -781,7 +781,7 @@ internal sealed record TaskExecution(TaskId Id)
     private TaskExecution ReportRefund() =>
         State is { MayBeRefunded: false, Begun.Request.SessionId: { } payer } ? Emit(new TaskEffects.ReportRefund(payer)) : this;
 
-    private TaskExecution Persist(params ImmutableArray<ITaskEvent> events) => Emit(new TaskEffects.Persist(events));
+    private TaskExecution Persist(params ImmutableArray<TaskEvent> events) => Emit(new TaskEffects.Persist(events));
 
     private TaskExecution Emit(ITaskEffect effect) => this with { Effects = Effects.Add(effect) };
 

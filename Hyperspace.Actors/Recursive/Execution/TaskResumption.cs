@@ -13,7 +13,7 @@ internal static class TaskResumption
     public const string KeptAnswerAdvice = "The answer is kept. To send it, resume the task with a larger budget.";
 
     /// <summary>Returns the events that carry an earlier task's steps over to a task that has just begun, at no cost.</summary>
-    public static IEnumerable<ITaskEvent> CarryOver(IEnumerable<TaskStepView> earlier, TaskState task) =>
+    public static IEnumerable<TaskEvent> CarryOver(IEnumerable<TaskStepView> earlier, TaskState task) =>
         earlier.SelectMany(step => Inherit(step, task).Concat(CarryOver(step, task)));
 
     /// <summary>Returns the point from which a step of an ended task can continue, or null.</summary>
@@ -69,7 +69,7 @@ internal static class TaskResumption
 
     private static bool IsOverLimit(Refusal? error) => error?.Code is ErrorCodes.BudgetExceeded or ErrorCodes.DailyLimitExceeded;
 
-    private static ITaskEvent[] Inherit(TaskStepView step, TaskState task)
+    private static TaskEvent[] Inherit(TaskStepView step, TaskState task)
     {
         var currency = task.Begun.Budget.Currency;
         var cost = step.Cost.Currency == currency ? step.Cost : Amount.Zero(currency);
@@ -77,7 +77,7 @@ internal static class TaskResumption
         return cost.IsZero && worker is null ? [] : [new TaskEvents.StepInherited(step.Id, cost, worker)];
     }
 
-    private static ITaskEvent[] CarryOver(TaskStepView step, TaskState task)
+    private static TaskEvent[] CarryOver(TaskStepView step, TaskState task)
     {
         var zero = Amount.Zero(task.Begun.Budget.Currency);
         var ended = new TaskEvents.StepEnded(step.Id, Attempt: 0, StepOutcome.Done, step.Output, Error: null, zero, task.Begun.At)

@@ -233,7 +233,7 @@ internal sealed record TaskState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public static TaskState Apply(TaskState? state, ITaskEvent evt)
+    public static TaskState Apply(TaskState? state, TaskEvent evt)
     {
         var next = ApplyToSteps(state, evt);
         var isOver = next.Ended is not null || next.IsDenied;
@@ -271,7 +271,7 @@ internal sealed record TaskState
     public static int GetOutputBytes(TaskEvents.StepEnded ended) =>
         Encoding.UTF8.GetByteCount(ended.Output ?? "") + Encoding.UTF8.GetByteCount(ended.Text ?? "") + ended.Blocks.Sum(Encoding.UTF8.GetByteCount);
 
-    private static TaskState ApplyToSteps(TaskState? state, ITaskEvent evt) =>
+    private static TaskState ApplyToSteps(TaskState? state, TaskEvent evt) =>
         (state, evt) switch
         {
             (null, TaskEvents.Begun begun) => Create(begun),
@@ -298,7 +298,7 @@ internal sealed record TaskState
             (_, TaskEvents.Rated rated) => state with { Ratings = state.Ratings.Apply(rated) },
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
-            _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
+            (_, TaskEvents.Begun) => throw new InvalidOperationException("Invalid task journal: the task began twice."),
         };
 
     /// <summary>Returns the steps that are running.</summary>

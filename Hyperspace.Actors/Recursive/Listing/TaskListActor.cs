@@ -59,7 +59,7 @@ internal sealed class TaskListActor : JournaledActor
     private const int MaxRemovedCursors = 10_000;
     private readonly TaskArchive _archive;
     private readonly SnapshotPolicy _snapshots = new(MinEventsPerSnapshot);
-    private readonly GroupCommit<ITaskListEvent> _commits = new();
+    private readonly GroupCommit<TaskListEvent> _commits = new();
     private readonly IReadOnlyActorRegistry _registry;
     private readonly Dictionary<TaskId, TaskListMessages.ReportEnded> _settling = [];
     private readonly HashSet<TaskId> _asking = [];
@@ -80,7 +80,7 @@ internal sealed class TaskListActor : JournaledActor
         _registry = registry;
         _archive = archive;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
-        Recover<ITaskListEvent>(Apply);
+        Recover<TaskListEvent>(Apply);
         Recover<RecoveryCompleted>(_ => _unclaimed.AddRange(_state.Rows.Values.Where(row => row is { RepeatKey: not null, Task.EndedAt: null })));
         Command<TaskCommands.Reclaim>(reclaim => Reclaim(reclaim.RepeatKey));
         Command<TaskListMessages.Add>(Add);
@@ -142,13 +142,13 @@ internal sealed class TaskListActor : JournaledActor
         return task;
     }
 
-    private void Apply(ITaskListEvent evt)
+    private void Apply(TaskListEvent evt)
     {
         _state = _state.Apply(evt);
         _snapshots.RecordEvent(1);
     }
 
-    private void Append(ITaskListEvent evt)
+    private void Append(TaskListEvent evt)
     {
         Apply(evt);
         _commits.Add(evt);

@@ -7,14 +7,14 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive.Listing;
 
 /// <summary>A task list event that is persisted to the journal.</summary>
-internal interface ITaskListEvent : ISyncedOnDemand;
+internal closed record TaskListEvent : ISyncedOnDemand;
 
 /// <summary>The events from which the task list is rebuilt.</summary>
 internal static class TaskListEvents
 {
     /// <summary>A task was added to the list before it began.</summary>
     public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null, string? Tenant = null)
-        : ITaskListEvent
+        : TaskListEvent
     {
         /// <summary>The ID of the task's tree.</summary>
         public long Tree { get; init; }
@@ -30,10 +30,10 @@ internal static class TaskListEvents
     }
 
     /// <summary>A task ended and its budget was settled.</summary>
-    public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At) : ITaskListEvent;
+    public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At) : TaskListEvent;
 
     /// <summary>A task was removed from the list after its retention period.</summary>
-    public sealed record Removed(TaskId Id) : ITaskListEvent;
+    public sealed record Removed(TaskId Id) : TaskListEvent;
 }
 
 /// <summary>A listed task, with its position in the order in which tasks began, its tree, and the number of steps that it adds to that tree.</summary>
@@ -74,13 +74,12 @@ internal sealed record TaskListState
     public ImmutableHashSet<TaskId> GetOpen(SessionId session) => OpenBySession.GetValueOrDefault(session, []);
 
     /// <summary>Returns the state after applying an event.</summary>
-    public TaskListState Apply(ITaskListEvent evt) =>
+    public TaskListState Apply(TaskListEvent evt) =>
         evt switch
         {
             TaskListEvents.Listed listed => Remove(listed.Id).Add(listed),
             TaskListEvents.Closed closed => Close(closed),
             TaskListEvents.Removed removed => Remove(removed.Id),
-            _ => throw new InvalidOperationException($"Unexpected task list event: {evt.GetType().Name}."),
         };
 
     /// <summary>Returns the state without a settled task.</summary>

@@ -40,9 +40,9 @@ internal static class ReplicatedTools
     public static ToolRegistryState From(IReadOnlyList<object> values) =>
         values
             .Cast<Entry>()
-            .Aggregate(ToolRegistryState.Empty, (state, entry) => state.Apply((IToolRegistryEvent)ToolsJournal.Format.FromBytes(entry.Manifest, entry.Event)));
+            .Aggregate(ToolRegistryState.Empty, (state, entry) => state.Apply((ToolRegistryEvent)ToolsJournal.Format.FromBytes(entry.Manifest, entry.Event)));
 
-    private static Entry Encode(IToolRegistryEvent evt) => new(ToolsJournal.Format.GetManifest(evt), ToolsJournal.Format.ToBytes(evt));
+    private static Entry Encode(ToolRegistryEvent evt) => new(ToolsJournal.Format.GetManifest(evt), ToolsJournal.Format.ToBytes(evt));
 
     /// <summary>The event that adds a tool or a server, in the journal's format.</summary>
     internal sealed record Entry(string Manifest, byte[] Event) : IInternalMessage;

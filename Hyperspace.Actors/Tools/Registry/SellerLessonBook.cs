@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>An event that records all lessons of a tool.</summary>
-internal sealed record SellerLessonsChanged(string Tool, ImmutableList<SellerLesson> Lessons) : IToolRegistryEvent;
+internal sealed record SellerLessonsChanged(string Tool, ImmutableList<SellerLesson> Lessons) : ToolRegistryEvent;
 
 /// <summary>The lessons that travel with a registry's tools, and the rules for changing them (ADR-0102).</summary>
 internal sealed class SellerLessonBook(ToolRegistryState registry)

@@ -134,10 +134,10 @@ internal sealed partial record ToolRegistryState
         return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
     }
 
-    private (List<IToolRegistryEvent> Events, List<ToolAdded> Restored, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
+    private (List<ToolRegistryEvent> Events, List<ToolAdded> Restored, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
     {
         var listed = command.ListedTools.Where(t => t.UnusableReason is null).ToDictionary(t => t.Name);
-        var events = new List<IToolRegistryEvent>();
+        var events = new List<ToolRegistryEvent>();
         var restored = new List<ToolAdded>();
         var blocked = new List<Refusal>();
         foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => GetServerKey(t.Value) == command.Key))

@@ -7,10 +7,10 @@ using Hyperspace.Contracts.Inference;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>A model was registered. It replaces any model with the same name.</summary>
-internal sealed record ModelAdded(SoldModel Model) : IToolRegistryEvent;
+internal sealed record ModelAdded(SoldModel Model) : ToolRegistryEvent;
 
 /// <summary>A model was removed.</summary>
-internal sealed record ModelRemoved(string Name) : IToolRegistryEvent;
+internal sealed record ModelRemoved(string Name) : ToolRegistryEvent;
 
 /// <summary>Registers the models that a command selected. Replies with <see cref="SoldModels"/> or a <see cref="Refusal"/>.</summary>
 /// <param name="Command">The user's command.</param>

@@ -11,19 +11,19 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>An event in the tool registry's journal.</summary>
-internal interface IToolRegistryEvent;
+internal closed record ToolRegistryEvent;
 
 /// <summary>An event that records that a tool was registered. The tool replaces any tool with the same name.</summary>
-internal sealed record ToolAdded(RegisteredTool Tool) : IToolRegistryEvent;
+internal sealed record ToolAdded(RegisteredTool Tool) : ToolRegistryEvent;
 
 /// <summary>A tool was removed.</summary>
-internal sealed record ToolRemoved(string Name) : IToolRegistryEvent;
+internal sealed record ToolRemoved(string Name) : ToolRegistryEvent;
 
 /// <summary>An event that records that an MCP server changed a tool or stopped listing it. The tool is offered again if it later reappears unchanged.</summary>
-internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
+internal sealed record ToolWithdrawn(string Name) : ToolRegistryEvent;
 
 /// <summary>An event that records that an MCP server was registered. The names of the server's tools start with <paramref name="Prefix"/>.</summary>
-internal sealed record McpServerAdded(McpServerSpec Spec, string Prefix) : IToolRegistryEvent
+internal sealed record McpServerAdded(McpServerSpec Spec, string Prefix) : ToolRegistryEvent
 {
     /// <summary>
     /// The price and tags to apply to any tools that the MCP server adds later. Null if only selected tools were registered, in which case new tools are not
@@ -43,21 +43,21 @@ internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities
 }
 
 /// <summary>An event that records that an MCP server was removed because none of its tools remain registered.</summary>
-internal sealed record McpServerRemoved(string Key) : IToolRegistryEvent;
+internal sealed record McpServerRemoved(string Key) : ToolRegistryEvent;
 
 /// <summary>An event that records that this peer now advertises a skill or agent. The new entry replaces any entry with the same type and name.</summary>
-internal sealed record CapabilityDescribed(DescribedCapability Capability) : IToolRegistryEvent;
+internal sealed record CapabilityDescribed(DescribedCapability Capability) : ToolRegistryEvent;
 
 /// <summary>A skill or agent was withdrawn.</summary>
-internal sealed record CapabilityWithdrawn(string Path) : IToolRegistryEvent;
+internal sealed record CapabilityWithdrawn(string Path) : ToolRegistryEvent;
 
 /// <summary>The result of a registry command: the events to persist, or a refusal.</summary>
-internal sealed record ToolDecision(IReadOnlyList<IToolRegistryEvent> Events, IReadOnlyList<string> Names, Refusal? Refusal)
+internal sealed record ToolDecision(IReadOnlyList<ToolRegistryEvent> Events, IReadOnlyList<string> Names, Refusal? Refusal)
 {
     /// <summary>The reasons why individual tools were not registered, as one refusal per skipped tool.</summary>
     public IReadOnlyList<Refusal> Skipped { get; init; } = [];
 
-    public static ToolDecision Accepted(string name, params IToolRegistryEvent[] events) => new(events, [name], null);
+    public static ToolDecision Accepted(string name, params ToolRegistryEvent[] events) => new(events, [name], null);
 
     public static ToolDecision Refused(Refusal refusal) => new([], [], refusal);
 
@@ -236,7 +236,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         return ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name), new McpServerRemoved(server));
     }
 
-    public ToolRegistryState Apply(IToolRegistryEvent evt) =>
+    public ToolRegistryState Apply(ToolRegistryEvent evt) =>
         evt switch
         {
             ToolAdded added => this with
@@ -254,7 +254,6 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             ModelAdded added => this with { Models = Models.SetItem(added.Model.Offer.Name, added.Model) },
             ModelRemoved removed => this with { Models = Models.Remove(removed.Name) },
             SellerLessonsChanged changed => LessonBook.Apply(changed),
-            _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
 
     /// <summary>Returns the refusal for an offer that would replace the tool of another provider.</summary>

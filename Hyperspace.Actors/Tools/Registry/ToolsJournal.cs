@@ -71,7 +71,7 @@ internal static class ToolsJournal
 
     private static ToolRegistryState FromSnapshot(RegistrySnapshot snapshot)
     {
-        IEnumerable<IToolRegistryEvent> events =
+        IEnumerable<ToolRegistryEvent> events =
         [
             .. snapshot.Servers.Select(FromEntry),
             .. snapshot.Models.Select(FromEntry),

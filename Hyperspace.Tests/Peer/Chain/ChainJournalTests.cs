@@ -8,7 +8,7 @@ public class ChainJournalTests
     private static readonly byte[] Address = [.. Enumerable.Repeat((byte)0x11, 20)];
     private static readonly byte[] Hash = [.. Enumerable.Repeat((byte)0x22, 32)];
 
-    private static readonly Dictionary<string, IChainEvent> Records = new()
+    private static readonly Dictionary<string, ChainEvent> Records = new()
     {
         ["chain-submitted:1"] = new ChainEvents.Submitted("close-1", 8453, Address, new byte[] { 1, 2 }, At),
         ["chain-signed:1"] = new ChainEvents.Signed("close-1", Address, 7, 30_000_000_000, 0, 90_000, new byte[] { 2, 3 }, Hash, At),
@@ -41,7 +41,7 @@ public class ChainJournalTests
     {
         var events = typeof(ChainEvents)
             .GetNestedTypes(System.Reflection.BindingFlags.NonPublic)
-            .Where(type => type.IsAssignableTo(typeof(IChainEvent)))
+            .Where(type => type.IsAssignableTo(typeof(ChainEvent)))
             .ToHashSet();
         Assert.Equal(events, Records.Values.Select(record => record.GetType()).ToHashSet());
         Assert.Equal(events.Append(typeof(ChainState)).ToHashSet(), ChainJournal.Format.Types.ToHashSet());

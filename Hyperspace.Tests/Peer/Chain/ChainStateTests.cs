@@ -204,7 +204,7 @@ public class ChainStateTests
         private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
         private int _submitted;
 
-        public List<IChainEvent> Journal { get; } = [];
+        public List<ChainEvent> Journal { get; } = [];
 
         public GasPrice Price { get; set; } = new(1_000_000_000, 1_000_000);
 
@@ -331,10 +331,10 @@ public class ChainStateTests
 
         private void Restart() => _state = Journal.Aggregate(new ChainState(), (state, evt) => state.Apply(evt));
 
-        private void Persist(IChainEvent evt)
+        private void Persist(ChainEvent evt)
         {
             // Round-trip through the serialized form, so that data that the journal cannot store is lost.
-            var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.GetManifest(evt), ChainJournal.Format.ToBytes(evt));
+            var written = (ChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.GetManifest(evt), ChainJournal.Format.ToBytes(evt));
             Journal.Add(written);
             _state = _state.Apply(written);
             if (written is ChainEvents.Signed signed)

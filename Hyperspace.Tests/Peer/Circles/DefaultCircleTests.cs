@@ -16,6 +16,6 @@ public sealed class DefaultCircleTests
         var format = CirclesJournal.Format;
         var stored = format.FromBytes(format.GetManifest(joined), format.ToBytes(joined with { KeepsDefault = keepsDefault }));
 
-        Assert.Equal(keepsDefault ? member.Circle.Id : null, member.State.Apply((ICircleEvent)stored).ImplicitDefault);
+        Assert.Equal(keepsDefault ? member.Circle.Id : null, member.State.Apply((CircleEvent)stored).ImplicitDefault);
     }
 }

@@ -104,13 +104,13 @@ internal sealed class SimulatedMember
         other.Execute(other.State.Merge(Log.Id, Id, other.Receive(entries), other.Signer));
 
     /// <summary>Applies a decision. Returns the message of the refusal, or null.</summary>
-    public string? Execute(Reply<ICircleEvent[]> decision)
+    public string? Execute(Reply<CircleEvent[]> decision)
     {
         // Each event passes through the journal format, as it does after a restart.
         var format = CirclesJournal.Format;
         foreach (var evt in decision.Value ?? [])
         {
-            State = State.Apply((ICircleEvent)format.FromBytes(format.GetManifest(evt), format.ToBytes(evt)));
+            State = State.Apply((CircleEvent)format.FromBytes(format.GetManifest(evt), format.ToBytes(evt)));
             Receive((evt as CircleEvents.LogExtended)?.Entries ?? Entries);
         }
 

@@ -26,7 +26,7 @@ public class StepTextTests
             var started = new TaskEvents.StepStarted(task.Steps[0].Step.Id, 1, null, $"[{seed},\"{string.Concat(symbols)}\"]", default);
             var bytes = TasksJournal.Format.ToBytes(StepText.Pack(task, started));
             Assert.InRange(bytes.Length, 1, 1500);
-            Assert.Equal(started.Input, TaskState.Apply(task, (ITaskEvent)TasksJournal.Format.FromBytes("task-step-started:1", bytes)).Steps[0].Input);
+            Assert.Equal(started.Input, TaskState.Apply(task, (TaskEvent)TasksJournal.Format.FromBytes("task-step-started:1", bytes)).Steps[0].Input);
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class TaskDriver
 
     public DateTimeOffset Now { get; private set; } = DateTimeOffset.UnixEpoch;
 
-    public List<ITaskEvent> Journal { get; } = [];
+    public List<TaskEvent> Journal { get; } = [];
 
     public List<ITaskEffect> Effects { get; } = [];
 

@@ -360,7 +360,7 @@ public class ToolRegistryStateTests
         return decision.Events.Aggregate(state, (s, e) =>
         {
             var format = ToolsJournal.Format;
-            return s.Apply((IToolRegistryEvent)format.FromBytes(format.GetManifest(e), format.ToBytes(e)));
+            return s.Apply((ToolRegistryEvent)format.FromBytes(format.GetManifest(e), format.ToBytes(e)));
         });
     }
 

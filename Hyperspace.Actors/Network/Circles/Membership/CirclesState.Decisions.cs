@@ -24,7 +24,7 @@ internal sealed partial record CirclesState
     public static readonly Refusal UnknownTicket = new(ErrorCodes.NotFound, "The members that are online do not know the ticket yet.");
 
     /// <summary>Decides whether to create a circle.</summary>
-    public Reply<ICircleEvent[]> Create(string name, MemberProfile profile, string recovery, EntrySigner signer)
+    public Reply<CircleEvent[]> Create(string name, MemberProfile profile, string recovery, EntrySigner signer)
     {
         if (!IsValidName(name))
         {
@@ -63,7 +63,7 @@ internal sealed partial record CirclesState
             : null;
 
     /// <summary>Decides whether to issue the ticket that has a public key. <see cref="CircleCommands.Invite.DeviceOf"/> must be a person's ID.</summary>
-    public Reply<ICircleEvent[]> Invite(CircleCommands.Invite invite, ByteString key, EntrySigner signer) => AsMember(invite.Name, circle =>
+    public Reply<CircleEvent[]> Invite(CircleCommands.Invite invite, ByteString key, EntrySigner signer) => AsMember(invite.Name, circle =>
         {
             var ticket = new CircleEntry.Types.Ticket
             {
@@ -80,7 +80,7 @@ internal sealed partial record CirclesState
         });
 
     /// <summary>Decides whether to revoke a ticket. An expired ticket can be revoked too, because its guests outlive it.</summary>
-    public Reply<ICircleEvent[]> Revoke(CircleCommands.Revoke revoke, EntrySigner signer) => AsMember(revoke.Name, circle =>
+    public Reply<CircleEvent[]> Revoke(CircleCommands.Revoke revoke, EntrySigner signer) => AsMember(revoke.Name, circle =>
         {
             var roster = circle.Log.Roster;
             var found = roster.Tickets.Where(ticket => Tickets.GetId(ticket.Key) == revoke.TicketId).ToList();
@@ -110,7 +110,7 @@ internal sealed partial record CirclesState
     /// <param name="accepted">The ID of the list of the holder's records, if it is a former member.</param>
     /// <param name="signer">The signer of the admission.</param>
     /// <param name="pass">The admission of a guest reader, which the guest keeps instead of the log. Otherwise null.</param>
-    public Reply<ICircleEvent[]> Admit(Applicant applicant, string accepted, EntrySigner signer, out SignedEnvelope? pass)
+    public Reply<CircleEvent[]> Admit(Applicant applicant, string accepted, EntrySigner signer, out SignedEnvelope? pass)
     {
         pass = null;
         var (key, proof, peerId, profile) = applicant;
@@ -157,7 +157,7 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Decides whether to accept the log, its checkpoint and the guest pass that a member returned.</summary>
-    public Reply<ICircleEvent[]> Join(string sender, IReadOnlyList<SignedEnvelope> entries, int checkpoint, SignedEnvelope? pass, EntrySigner signer)
+    public Reply<CircleEvent[]> Join(string sender, IReadOnlyList<SignedEnvelope> entries, int checkpoint, SignedEnvelope? pass, EntrySigner signer)
     {
         if (MembershipLog.Read([.. entries.Take(1)]) is not { } log || !IsValidName(log.Name))
         {
@@ -193,14 +193,14 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Adds the consequences of entering a circle to a decision: the pending join ends, and the circle may replace an unused one.</summary>
-    public Reply<ICircleEvent[]> CompleteJoin(Reply<ICircleEvent[]> decision, string circleId, bool replacesUnused)
+    public Reply<CircleEvent[]> CompleteJoin(Reply<CircleEvent[]> decision, string circleId, bool replacesUnused)
     {
         if (decision.IsRefused)
         {
             return decision;
         }
 
-        List<ICircleEvent> events = [.. decision.Value, .. EndJoins(circleId)];
+        List<CircleEvent> events = [.. decision.Value, .. EndJoins(circleId)];
         if (FindUnused() is { } unused && decision.Value is [CircleEvents.Joined, ..])
         {
             var log = ApplyAll(events).Find(circleId)!.Log;
@@ -214,13 +214,13 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Decides whether to store a join that could not be completed.</summary>
-    public Reply<ICircleEvent[]> DeferJoin(PendingJoin join) =>
+    public Reply<CircleEvent[]> DeferJoin(PendingJoin join) =>
         Joins.Count(other => other.Ticket.Circle != join.Ticket.Circle) < CircleLimits.MaxCircles
             ? Events(new CircleEvents.JoinDeferred(join))
             : new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {CircleLimits.MaxCircles} pending joins. Run 'hyperspace doctor' to list them.");
 
     /// <summary>Decides which log entries from another peer to add. Rotates the circle key if the merged log has no valid key.</summary>
-    public ICircleEvent[] Merge(string circleId, string sender, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer) =>
+    public CircleEvent[] Merge(string circleId, string sender, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer) =>
         Find(circleId) is { HasLeft: false } circle ? Extend(circle, circle.Log.MergeFrom(sender, entries, circle.GetCheckpoint(Now)), signer) : [];
 
     /// <summary>Decides whether to change roles. Removing a former member again revokes its tickets and replaces the list of its accepted records.</summary>
@@ -229,7 +229,7 @@ internal sealed partial record CirclesState
     /// <param name="lists">For each of the change's peers, the ID of the list of its records, or an empty string.</param>
     /// <param name="recovery">The peer ID of a new recovery key, or null to keep the key.</param>
     /// <param name="signer">The signer of the entries.</param>
-    public Reply<ICircleEvent[]> SetRole(string name, RoleChange change, IEnumerable<string> lists, string? recovery, EntrySigner signer) =>
+    public Reply<CircleEvent[]> SetRole(string name, RoleChange change, IEnumerable<string> lists, string? recovery, EntrySigner signer) =>
         AsAdmin(name, circle =>
         {
             // The replacement comes first, because a removed peer receives the log only up to its removal.
@@ -267,11 +267,11 @@ internal sealed partial record CirclesState
         });
 
     /// <summary>Decides whether to replace the recovery key with the key that has a peer ID.</summary>
-    public Reply<ICircleEvent[]> ReplaceRecoveryKey(string name, string recovery, EntrySigner signer) =>
+    public Reply<CircleEvent[]> ReplaceRecoveryKey(string name, string recovery, EntrySigner signer) =>
         AsAdmin(name, circle => Append(circle, [CreateRecoveryEntry(recovery)], signer));
 
     /// <summary>Decides whether to enter a circle as an admin, given the log that a member returned to the holder of the recovery key.</summary>
-    public Reply<ICircleEvent[]> RecoverFrom(
+    public Reply<CircleEvent[]> RecoverFrom(
         IReadOnlyList<SignedEnvelope> entries,
         int checkpoint,
         MemberProfile profile,
@@ -285,7 +285,7 @@ internal sealed partial record CirclesState
         }
 
         // A removed peer lacks the later entries, which may include the key's.
-        ICircleEvent adopted = Find(log.Id) is { HasLeft: false } known
+        CircleEvent adopted = Find(log.Id) is { HasLeft: false } known
             ? new CircleEvents.LogExtended(log.Id, [.. entries.ExceptBy(known.Log.Entries.Select(entry => entry.Id), entry => entry.Id)], Now)
             : new CircleEvents.Joined(GetFreeName(log.Name), entries, Now, checkpoint);
         var state = Apply(adopted);
@@ -294,7 +294,7 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Decides whether to make this peer an admin by means of the recovery key, with which <paramref name="recovery"/> signs.</summary>
-    public Reply<ICircleEvent[]> Recover(string name, MemberProfile profile, EntrySigner recovery, EntrySigner signer)
+    public Reply<CircleEvent[]> Recover(string name, MemberProfile profile, EntrySigner recovery, EntrySigner signer)
     {
         if (FindByName(name) is not { } circle)
         {
@@ -315,7 +315,7 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Decides whether to leave a circle. <paramref name="accepted"/> is the ID of the list of this peer's records, or an empty string.</summary>
-    public Reply<ICircleEvent[]> Leave(string name, string accepted, EntrySigner signer)
+    public Reply<CircleEvent[]> Leave(string name, string accepted, EntrySigner signer)
     {
         if (FindByName(name) is not { } circle)
         {
@@ -344,7 +344,7 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Validates a change of the default audience for new data, and returns the events to persist.</summary>
-    public Reply<ICircleEvent[]> SetDefault(CircleCommands.SetDefault set)
+    public Reply<CircleEvent[]> SetDefault(CircleCommands.SetDefault set)
     {
         var folder = set.Folder ?? "";
         if (Defaults.Count >= CircleLimits.MaxSettings && !Defaults.ContainsKey(folder))
@@ -364,9 +364,9 @@ internal sealed partial record CirclesState
     }
 
     /// <summary>Decides whether to change a circle's settings. If one change is rejected, no setting changes.</summary>
-    public Reply<ICircleEvent[]> Configure(CircleCommands.Configure set, EntrySigner signer) => AsMember(set.Name, circle =>
+    public Reply<CircleEvent[]> Configure(CircleCommands.Configure set, EntrySigner signer) => AsMember(set.Name, circle =>
         {
-            ICircleEvent[] local = set.SharesResults is { } shares ? [new CircleEvents.ResultSharingSet(circle.Id, shares)] : [];
+            CircleEvent[] local = set.SharesResults is { } shares ? [new CircleEvents.ResultSharingSet(circle.Id, shares)] : [];
             if (set.ReviewsLessons is not { } reviews)
             {
                 return local;
@@ -376,7 +376,7 @@ internal sealed partial record CirclesState
         });
 
     /// <summary>Decides whether to trust, block or reset a peer.</summary>
-    public Reply<ICircleEvent[]> SetRelation(CircleCommands.SetRelation set)
+    public Reply<CircleEvent[]> SetRelation(CircleCommands.SetRelation set)
     {
         if (set.PeerId == Self)
         {
@@ -404,7 +404,7 @@ internal sealed partial record CirclesState
         new(ErrorCodes.NotFound, $"No circle is named '{Truncation.ToLength(name, MaxQuotedNameLength)}' on this peer. Call circle.list to list the circles.");
 
     /// <summary>Makes a decision if this peer is a member of a circle. Otherwise, returns the reason why it is not.</summary>
-    public Reply<ICircleEvent[]> AsMember(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide)
+    public Reply<CircleEvent[]> AsMember(string name, Func<LocalCircle, Reply<CircleEvent[]>> decide)
     {
         if (FindByName(name) is not { } circle)
         {
@@ -419,7 +419,7 @@ internal sealed partial record CirclesState
         return new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
     }
 
-    private Reply<ICircleEvent[]> AsAdmin(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide) => AsMember(name, circle =>
+    private Reply<CircleEvent[]> AsAdmin(string name, Func<LocalCircle, Reply<CircleEvent[]>> decide) => AsMember(name, circle =>
         {
             if (GetRole(circle) != CircleRole.Admin)
             {
@@ -486,10 +486,10 @@ internal sealed partial record CirclesState
         return mayHaveGuests ? null : only;
     }
 
-    private IEnumerable<ICircleEvent> EndJoins(string circleId) =>
+    private IEnumerable<CircleEvent> EndJoins(string circleId) =>
         Joins.Where(join => join.IsFor(circleId)).Select(join => new CircleEvents.JoinEnded(join.TicketId));
 
-    private CirclesState ApplyAll(IEnumerable<ICircleEvent> events) => events.Aggregate(this, (state, evt) => state.Apply(evt));
+    private CirclesState ApplyAll(IEnumerable<CircleEvent> events) => events.Aggregate(this, (state, evt) => state.Apply(evt));
 
     private string GetFreeName(string name)
     {
@@ -505,7 +505,7 @@ internal sealed partial record CirclesState
     // A version that ignored this entry would still obey the old key.
     private static CircleEntry CreateRecoveryEntry(string recovery) => new() { Recovery = recovery, IsCritical = true };
 
-    private Reply<ICircleEvent[]> Append(LocalCircle circle, IEnumerable<CircleEntry> entries, EntrySigner signer, params ICircleEvent[] further)
+    private Reply<CircleEvent[]> Append(LocalCircle circle, IEnumerable<CircleEntry> entries, EntrySigner signer, params CircleEvent[] further)
     {
         if (circle.Log.Roster.NeedsUpgrade && further is not [.., CircleEvents.Left])
         {
@@ -519,7 +519,7 @@ internal sealed partial record CirclesState
             : new Refusal(ErrorCodes.Conflict, $"The membership log of '{circle.Name}' does not permit this change. Check circle.members, then retry.");
     }
 
-    private ICircleEvent[] Extend(LocalCircle circle, MembershipLog log, EntrySigner signer)
+    private CircleEvent[] Extend(LocalCircle circle, MembershipLog log, EntrySigner signer)
     {
         // An entry has a limited number of parents, so following all removals can take several entries.
         var previousCount = 0;
@@ -539,7 +539,7 @@ internal sealed partial record CirclesState
         return [new CircleEvents.LogExtended(circle.Id, [.. added], Now)];
     }
 
-    private static Reply<ICircleEvent[]> Events(params ICircleEvent[] events) => events;
+    private static Reply<CircleEvent[]> Events(params CircleEvent[] events) => events;
 
     private static Refusal Invalid(string message) => new(ErrorCodes.InvalidParams, message);
 

@@ -56,7 +56,7 @@ internal sealed partial record CirclesState(string Self)
     public LocalCircle? Find(string circleId) => Circles.Find(circle => circle.Id == circleId);
 
     /// <summary>Returns the state after an event.</summary>
-    public CirclesState Apply(ICircleEvent evt) =>
+    public CirclesState Apply(CircleEvent evt) =>
         evt switch
         {
             CircleEvents.Joined joined => Add(LocalCircle.From(joined), joined.KeepsDefault),
@@ -71,7 +71,6 @@ internal sealed partial record CirclesState(string Self)
             CircleEvents.ResultSharingSet set => Update(set.CircleId, circle => circle with { SharesResults = set.SharesResults }),
             CircleEvents.RelationSet { Relation: PeerRelation.Stranger } set => this with { Relations = Relations.Remove(set.PeerId) },
             CircleEvents.RelationSet set => this with { Relations = Relations.SetItem(set.PeerId, set.Relation) },
-            _ => throw new InvalidOperationException($"Unexpected circle event: {evt.GetType().Name}."),
         };
 
     // Leaving the default circle never makes another circle the default, because text would then reach people for whom it was not written.

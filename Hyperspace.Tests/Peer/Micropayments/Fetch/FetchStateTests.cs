@@ -22,7 +22,7 @@ public class FetchStateTests
         {
             var key = "k" + ((move >> 5) & 3);
             var last = state.Calls.GetValueOrDefault(key, []) is [.., var some] ? some : null;
-            IFetchEvent? evt = (move & 7) switch
+            FetchEvent? evt = (move & 7) switch
             {
                 0 or 1 => state.Decide(key, "f", now) switch
                 {
