@@ -7,12 +7,17 @@ namespace Hyperspace.Tests.Interop.Payments;
 public class ContractsTests
 {
     [ThoroughFact]
-    public async Task Checked_in_artifacts_match_the_compiled_sources()
+    public Task Escrow_matches_its_source() => CheckAsync(Contracts.Folder);
+
+    [ThoroughFact]
+    public Task Test_contracts_match_their_sources() => CheckAsync(Contracts.TestFolder);
+
+    private static async Task CheckAsync(string folder)
     {
         var missing = await NpmFolder.InstallAsync(Contracts.Folder);
         Skip.If(missing is not null, missing);
         using var compile = Process.Start(
-            new ProcessStartInfo("node", ["compile.mjs", "--check"]) { WorkingDirectory = Contracts.Folder, RedirectStandardError = true }
+            new ProcessStartInfo("node", ["compile.mjs", folder, "--check"]) { WorkingDirectory = Contracts.Folder, RedirectStandardError = true }
         )!;
         using var timeout = new CancellationTokenSource(HangGuard.Program);
         try
