@@ -308,7 +308,6 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     /// </summary>
     public void OnNetworkChanged()
     {
-        host.Dials.ResetDns();
         host.Dialer.Backoff.Clear();
         host.Responsiveness.ForgetTimeouts();
         CheckAllConnections();

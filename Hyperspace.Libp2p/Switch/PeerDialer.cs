@@ -11,9 +11,8 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Task<PeerConnection>> _dials = [];
-    private SystemDns? _dns;
 
-    private SystemDns Dns => _dns ??= new SystemDns();
+    private TxtLookup LookUpTxt => options.LookUpTxt ?? ((name, token) => SystemDns.LookUpTxtAsync(name, options.TimeProvider, token));
 
     public async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
     {
@@ -193,15 +192,12 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         return !dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer));
     }
 
-    /// <summary>Discards the DNS servers and their cached answers.</summary>
-    public void ResetDns() => _dns = null;
-
     /// <summary>Expands an address like <see cref="ResolveAsync"/>, without trusting its records. The result can be empty.</summary>
     /// <exception cref="IOException">DNS failed.</exception>
     public async Task<IReadOnlyList<Multiaddr>> ResolveUntrustedAsync(Multiaddr address, CancellationToken cancellationToken) =>
         DnsAddr.Is(address)
             ? await DnsAddr
-                .ResolveAsync(address, options.LookUpTxt ?? Dns.LookUpTxtAsync, a => host.FindDialTransport(a) is not null, cancellationToken)
+                .ResolveAsync(address, LookUpTxt, a => host.FindDialTransport(a) is not null, cancellationToken)
                 .ConfigureAwait(false)
             : [address];
 

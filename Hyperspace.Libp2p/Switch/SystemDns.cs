@@ -1,44 +1,35 @@
-using DnsClient;
+using System.Net;
+using System.Net.Sockets;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Queries this machine's DNS servers for TXT records, which the .NET resolver cannot do. DnsClient is loaded by the first query.</summary>
-internal sealed class SystemDns
+/// <summary>Queries this machine's DNS servers for TXT records.</summary>
+internal static class SystemDns
 {
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
-    private readonly Lazy<LookupClient> _client = new(CreateClient, LazyThreadSafetyMode.PublicationOnly);
+    // The resolver waits nine seconds for each silent server, so this timeout leaves a second server one attempt.
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(11);
 
     /// <inheritdoc cref="TxtLookup"/>
-    public async Task<IReadOnlyList<string>> LookUpTxtAsync(string name, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<string>> LookUpTxtAsync(string name, TimeProvider time, CancellationToken cancellationToken)
     {
+        using var timeout = new TimedCancellation(QueryTimeout, time, cancellationToken);
         try
         {
-            var response = await _client.Value.QueryAsync(name, QueryType.TXT, QueryClass.IN, cancellationToken).ConfigureAwait(false);
-            if (response.Header.ResponseCode is DnsHeaderResponseCode.NoError or DnsHeaderResponseCode.NotExistentDomain)
-            {
-                return [.. response.Answers.TxtRecords().Select(record => string.Concat(record.Text))];
-            }
-
-            throw new IOException($"the DNS server reported '{response.ErrorMessage}'");
+            // A new resolver reads the current servers, which change with the network.
+            using var resolver = new DnsResolver();
+            var result = await resolver.ResolveTxtAsync(name, timeout.Token).ConfigureAwait(false);
+            return result.ResponseCode is DnsResponseCode.NoError or DnsResponseCode.NxDomain
+                ? [.. result.Records.Select(record => string.Concat(record.Values))]
+                : throw new IOException($"the DNS server reported '{result.ResponseCode}'");
         }
-        catch (Exception e) when (e is DnsResponseException or DnsResponseParseException or DnsXidMismatchException)
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException or SocketException or InvalidDataException)
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw new IOException("no DNS server sent a valid answer", e);
         }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException or AggregateException)
+        catch (ArgumentException e)
         {
-            throw new IOException("the name is invalid or this machine has no DNS server", e);
+            throw new IOException("the name is invalid", e);
         }
     }
-
-    private static LookupClient CreateClient() =>
-        new(
-            new LookupClientOptions
-            {
-                Timeout = QueryTimeout,
-                Retries = 1,
-                UseRandomNameServer = false,
-            }
-        );
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Common;
@@ -210,21 +209,17 @@ public static partial class IdentityStore
         }
     }
 
+    // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
     private static void MoveWithoutOverwriting(string temporary, string path)
     {
-        if (!OperatingSystem.IsWindows())
+        try
         {
-            // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
-            var isLinked = Link(temporary, path) == 0;
-            if (isLinked || File.Exists(path))
-            {
-                return;
-            }
+            File.CreateHardLink(path, temporary);
         }
-
-        File.Move(temporary, path, overwrite: false);
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !File.Exists(path))
+        {
+            // Some file systems, such as exFAT and shared folders, have no hard links.
+            File.Move(temporary, path, overwrite: false);
+        }
     }
-
-    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Link(string existing, string created);
 }

@@ -25,7 +25,7 @@ internal static partial class BackgroundPeer
     /// <summary>The option of <c>start</c> that marks a start by a program, not by the user.</summary>
     public const string AutostartOption = "--autostart";
 
-    /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
+    /// <summary>The environment variable that marks a background peer.</summary>
     public const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
 
     /// <summary>The value of <see cref="BackgroundVariable"/> if the wallet password is on stdin, where other processes cannot read it.</summary>
@@ -33,7 +33,6 @@ internal static partial class BackgroundPeer
 
     private const int MaxServiceAttempts = 40;
     private const int MaxStartAttempts = 240;
-    private const int MaxInheritedHandle = 0x4000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -264,10 +263,8 @@ internal static partial class BackgroundPeer
         });
     }
 
-    /// <summary>
-    /// Detaches a background peer from its terminal session so that closing the terminal does not stop it. Every peer calls this method at startup.
-    /// </summary>
-    public static void DetachFromTerminal()
+    /// <summary>Opens a background peer's log on Windows, and reads its wallet password. Every peer calls this method at startup.</summary>
+    public static void OpenStandardStreams()
     {
         if (IsCurrentProcess && OperatingSystem.IsWindows())
         {
@@ -281,11 +278,6 @@ internal static partial class BackgroundPeer
             const int StandardError = -12;
             _ = SetStdHandle(StandardError, log.SafeFileHandle);
         }
-        else if (IsCurrentProcess)
-        {
-            // setsid fails only for a process group leader, which is already in its own session.
-            _ = SetSession();
-        }
 
         if (Terminal.GetVariable(BackgroundVariable) == PasswordOnStdin)
         {
@@ -295,7 +287,8 @@ internal static partial class BackgroundPeer
     }
 
     /// <summary>
-    /// Creates the start info for a background peer. .NET cannot redirect a child's output to a file, so a shell does that, or on Windows the peer itself.
+    /// Creates the start info for a background peer. A shell appends its output to the log, or on Windows the peer itself, because a child does not append
+    /// to a <see cref="ProcessStartInfo.StandardOutputHandle"/>.
     /// </summary>
     private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments, string dataDirectory, string log)
     {
@@ -310,27 +303,16 @@ internal static partial class BackgroundPeer
             }
             : new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", log, .. command]);
 
-        if (OperatingSystem.IsWindows())
-        {
-            DisableHandleInheritance();
-        }
+        // On Windows, CreateNoWindow detaches the peer, and keeps its child processes from opening windows.
+        start.StartDetached = !OperatingSystem.IsWindows();
 
+        // The peer would otherwise hold the pipes of its ancestors open.
+        start.InheritedHandles = [];
         start.RedirectStandardInput = true;
         start.StandardInputEncoding = new UTF8Encoding(false);
         start.Environment[BackgroundVariable] = WalletPassword.Inherited is null ? "1" : PasswordOnStdin;
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
-    }
-
-    // A child on Windows receives every inheritable handle, so the peer would hold the pipes of all its ancestors open.
-    private static void DisableHandleInheritance()
-    {
-        // Handle values are multiples of four. The call fails harmlessly for a value that is not in use.
-        const int HandleStep = 4;
-        for (nint handle = HandleStep; handle < MaxInheritedHandle; handle += HandleStep)
-        {
-            _ = SetHandleInformation(handle, (int)HandleInheritability.Inheritable, 0);
-        }
     }
 
     private static DateTime? GetLastWriteTime(FileInfo file)
@@ -341,10 +323,4 @@ internal static partial class BackgroundPeer
 
     [LibraryImport("kernel32")]
     private static partial int SetStdHandle(int kind, SafeHandle handle);
-
-    [LibraryImport("kernel32")]
-    private static partial int SetHandleInformation(nint handle, int mask, int flags);
-
-    [LibraryImport("libc", EntryPoint = "setsid", SetLastError = true)]
-    private static partial int SetSession();
 }

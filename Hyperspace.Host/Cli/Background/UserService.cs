@@ -87,12 +87,9 @@ internal sealed record UserService(
     {
         try
         {
-            using var process = System.Diagnostics.Process.Start(
-                new ProcessStartInfo(action[0], action[1..]) { RedirectStandardOutput = true, RedirectStandardError = true }
-            )!;
-            var output = await Task.WhenAll(process.StandardError.ReadToEndAsync(cancellationToken), process.StandardOutput.ReadToEndAsync(cancellationToken));
-            await process.WaitForExitAsync(cancellationToken);
-            return process.ExitCode == 0 ? null : string.Concat(output).Trim();
+            var start = new ProcessStartInfo(action[0], action[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
+            var result = await System.Diagnostics.Process.RunAndCaptureTextAsync(start, cancellationToken);
+            return result.ExitStatus.ExitCode == 0 ? null : (result.StandardError + result.StandardOutput).Trim();
         }
         catch (Win32Exception e)
         {

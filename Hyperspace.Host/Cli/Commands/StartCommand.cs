@@ -48,7 +48,7 @@ internal static class StartCommand
 
     private static async Task RunAsync(CommandContext cli, bool isAutomatic, bool detaches, bool stopsWithStdin)
     {
-        BackgroundPeer.DetachFromTerminal();
+        BackgroundPeer.OpenStandardStreams();
         SavedVariables.Load(cli.Data);
         var settings = Settings.For(cli.Parsed, isAutomatic);
         var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
