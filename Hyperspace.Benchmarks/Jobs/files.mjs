@@ -1,4 +1,5 @@
 // The scenarios with large files. The handlers run in this process, and stream their files.
+import { execFileSync } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -23,8 +24,10 @@ async function* appendByte(file) {
 
 /** Returns a function that times a download over a plain libp2p stream between two processes, in seconds. */
 async function startPlainStream(bed) {
+  const build = ['build', `${import.meta.dirname}/../Net`, '-c', 'Release', '-t:Build', '-getProperty:TargetPath']
+  const program = execFileSync('dotnet', build, { encoding: 'utf8' }).trim()
   const start = async name => {
-    const child = await bed.spawn(name, bed.options.program, ['net'], { stdio: ['pipe', 'pipe', 'inherit'] })
+    const child = await bed.spawn(name, 'dotnet', [program], { stdio: ['pipe', 'pipe', 'inherit'] })
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
     const read = async () => JSON.parse((await lines.next()).value)
     const ask = async request => {

@@ -5,19 +5,13 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>docs/reference/net.md</c>.</summary>
+/// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>Hyperspace.Benchmarks/Net/README.md</c>.</summary>
 /// <param name="Name">The name shown in the report.</param>
 /// <param name="StartOneAsync">Starts a peer on loopback.</param>
 internal sealed record Libp2pImplementation(string Name, Func<Task<JsonLinesPeer>> StartOneAsync)
 {
-    /// <summary>The <c>hyperspace net</c> command from the same build as the benchmarks.</summary>
-    public static Libp2pImplementation Hyperspace { get; } =
-        new("Hyperspace", () =>
-            JsonLinesPeer.StartAsync(
-                "hyperspace net",
-                new ProcessStartInfo("dotnet", [typeof(Hyperspace.Host.Process.PeerProcess).Assembly.Location, "net", "--listen", "/ip4/127.0.0.1/tcp/0"])
-            )
-        );
+    /// <summary>The bare peer from the same build as the benchmarks.</summary>
+    public static Libp2pImplementation Hyperspace { get; } = new("Hyperspace", () => NetProcess.StartAsync());
 
     /// <summary>Returns a major version of js-libp2p, run through the interop test harness. It is not bundled, as in an ordinary installation.</summary>
     public static Libp2pImplementation Js(int majorVersion) =>

@@ -50,8 +50,8 @@ internal static class BareGossipFigures
         [
             CreateFigure("gossip between two peers, 256 B at 20/s, p50", 1, 0.5, 0.25),
             CreateFigure("gossip between two peers, 256 B at 20/s, p99", 1, 0.99, 0.5),
-            CreateFigure("breakdown: gossip without API and actors (hyperspace net), p50", 2, 0.5),
-            CreateFigure("breakdown: gossip without API and actors (hyperspace net), p99", 2, 0.99),
+            CreateFigure("breakdown: gossip without API and actors, p50", 2, 0.5),
+            CreateFigure("breakdown: gossip without API and actors, p99", 2, 0.99),
             CreateFigure("HTTP only (/readyz) at the same rate, p50", 3, 0.5),
         ];
     }

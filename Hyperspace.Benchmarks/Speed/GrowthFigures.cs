@@ -95,7 +95,7 @@ internal static class GrowthFigures
     }
 
     /// <summary>
-    /// Measures single-stream throughput for each number of connected peers. The stream is served by <c>hyperspace net</c>, which has no tool registry.
+    /// Measures single-stream throughput for each number of connected peers. The stream is served by the bare peer, which has no tool registry.
     /// </summary>
     public static Task<IReadOnlyList<Figure>> MeasureStreamAsync(Action<string> progress, CancellationToken cancellationToken) =>
         MeasureAtEachCountAsync(PeerCounts, "connected peers", progress, async count =>

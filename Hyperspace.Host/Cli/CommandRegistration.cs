@@ -6,7 +6,6 @@ using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Cli.Mcp;
-using Hyperspace.Host.Cli.Net;
 using Hyperspace.Host.Cli.Practice;
 using Hyperspace.Host.Cli.Setup;
 
@@ -72,8 +71,7 @@ internal static class CommandRegistration
                 new("peers", PeerCommands.Peers),
                 new("trust", PeerCommands.Trust),
                 new("block", PeerCommands.Block),
-                new("network", ConfigCommand.Network),
-                new("net", NetCommand.Create)
+                new("network", ConfigCommand.Network)
             ),
             new(
                 "Your peer",

@@ -170,7 +170,6 @@ internal static class CommandExamples
         "connect /ip4/203.0.113.7/tcp/7421/p2p/PEER_ID",
         "reputation PEER_ID",
         "rate 1 --peer PEER_ID",
-        "net --listen /ip4/127.0.0.1/tcp/4001",
         "logs --follow",
         "help lessons add",
         "config set daily-limit 0.5",

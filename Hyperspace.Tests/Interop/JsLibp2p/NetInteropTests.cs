@@ -1,10 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Tests.Host.Net;
 
 namespace Hyperspace.Tests.Interop.JsLibp2p;
 
-/// <summary>Black-box tests of the <c>hyperspace net</c> process against js-libp2p 2 and 3.</summary>
+/// <summary>Black-box tests of the bare peer against js-libp2p 2 and 3.</summary>
 [Collection(JsLibp2pCollection.Name)]
 [Nightly]
 public class NetInteropTests(JsLibp2pFixture js)

@@ -80,7 +80,6 @@ public class HelpTests
 
     [Theory]
     [InlineData("start")]
-    [InlineData("net")]
     [InlineData("mcp install")]
     [InlineData("task run")]
     public async Task Help_needs_no_arguments_and_shows_an_example(string path)

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Interop;
 
 /// <summary>
 /// A libp2p peer in a separate process, controlled by JSON Lines. The process reads {id, cmd, …} from stdin and writes {id, ok, …} and {event, …} to stdout.
-/// Both <c>hyperspace net</c> and the js harness use this protocol.
+/// Both the bare peer and the js harness use this protocol.
 /// </summary>
 public sealed class JsonLinesPeer : IAsyncDisposable
 {

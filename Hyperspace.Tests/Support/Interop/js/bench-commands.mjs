@@ -1,4 +1,4 @@
-// Implements the benchmark commands of `hyperspace net` with the same arguments and responses (docs/reference/net.md), so one driver can run both
+// Implements the benchmark commands of the bare peer with the same arguments and responses (Hyperspace.Benchmarks/Net/README.md), so one driver can run both
 // implementations.
 // A duplex wraps one stream: `source` yields chunks, `write(chunk)` applies backpressure, and `closeWrite()` half-closes.
 import { randomBytes } from 'node:crypto'

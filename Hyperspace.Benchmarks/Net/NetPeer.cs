@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Perf;
 using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.Switch;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>A bare libp2p peer, consisting of a switch with the ping, echo, perf, GossipSub and Kademlia protocols.</summary>
 internal sealed class NetPeer : IAsyncDisposable

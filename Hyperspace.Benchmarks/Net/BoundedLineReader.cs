@@ -1,4 +1,4 @@
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>Reads lines from a stream and enforces a maximum line length. A line that is too long is discarded, and null is returned in its place.</summary>
 internal static class BoundedLineReader

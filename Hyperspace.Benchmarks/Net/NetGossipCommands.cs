@@ -5,9 +5,9 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
-/// <summary>Implements the gossip commands of <c>hyperspace net</c>.</summary>
+/// <summary>Implements the gossip commands of the bare peer.</summary>
 internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput output) : IDisposable
 {
     private const int MaxInlineBytes = 64 * 1024;

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Hyperspace.Tests.Interop;
 
-namespace Hyperspace.Tests.Host.Net;
+namespace Hyperspace.Tests.BarePeer;
 
-/// <summary>Exercises every command between two <c>hyperspace net</c> processes.</summary>
+/// <summary>Exercises every command between two bare peers.</summary>
 [ThoroughClass]
 [Nightly]
 public sealed class NetCommandDispatcherTests : IAsyncLifetime

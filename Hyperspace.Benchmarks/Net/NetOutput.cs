@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>Writes JSON lines to a stream without interleaving them. A slow reader blocks the writers.</summary>
 internal sealed class NetOutput(Stream stream) : IDisposable

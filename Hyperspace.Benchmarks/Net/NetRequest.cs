@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
-/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>docs/reference/net.md</c>
+/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>Hyperspace.Benchmarks/Net/README.md</c>
 /// lists the commands.
 /// </summary>
 internal sealed record NetRequest

@@ -1,4 +1,4 @@
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
 /// A latency histogram that estimates percentiles for any number of samples in constant memory. Each bucket is 1% wider than the previous one. This type is not

@@ -4,10 +4,10 @@ using System.Text.Unicode;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
-/// Implements the DHT commands of <c>hyperspace net</c>. A record key is given as text or base64. A provider key is a SHA-256 multihash. A command can supply
+/// Implements the DHT commands of the bare peer. A record key is given as text or base64. A provider key is a SHA-256 multihash. A command can supply
 /// that multihash in base64, or supply text to be hashed.
 /// </summary>
 internal sealed class NetDhtCommands(IContentRouting routing)

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
 /// Counts received messages, and measures the latency of messages that carry a timestamp written by <see cref="Stamp"/>. Timestamps come from the system's

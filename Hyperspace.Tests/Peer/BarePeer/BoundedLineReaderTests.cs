@@ -1,9 +1,9 @@
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
-using Hyperspace.Host.Cli.Net;
+using Hyperspace.Benchmarks.Net;
 
-namespace Hyperspace.Tests.Host.Net;
+namespace Hyperspace.Tests.BarePeer;
 
 public class BoundedLineReaderTests
 {

@@ -2,10 +2,10 @@ using System.Diagnostics;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
-/// Dispatches the commands of <c>hyperspace net</c>. This class implements the connection and stream commands itself. Gossip commands are in
+/// Dispatches the commands of the bare peer. This class implements the connection and stream commands itself. Gossip commands are in
 /// <see cref="NetGossipCommands"/>, and DHT commands are in <see cref="NetDhtCommands"/>.
 /// </summary>
 internal sealed class NetCommandDispatcher : IDisposable

@@ -1,11 +1,12 @@
+using System.Diagnostics;
 using System.Text.Json;
-using Hyperspace.Host.Cli.Net;
+using Hyperspace.Benchmarks.Net;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Interop;
 
-namespace Hyperspace.Tests.Host.Net;
+namespace Hyperspace.Tests.BarePeer;
 
-/// <summary>Tests startup, shutdown and invalid input of <c>hyperspace net</c>.</summary>
+/// <summary>Tests startup, shutdown and invalid input of the bare peer.</summary>
 [ThoroughClass]
 [Nightly]
 public class NetSessionTests
@@ -16,7 +17,7 @@ public class NetSessionTests
     [Fact]
     public async Task First_line_reports_the_peer_id_and_addresses_and_end_of_input_exits_cleanly()
     {
-        using var process = Cli.Start(null, "net", "--listen", "/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/0", "--seed", "0");
+        using var process = Process.Start(NetProcess.CreateStartInfo("--listen", "/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/0", "--seed", "0"))!;
         var line = JsonSerializer.Deserialize<JsonElement>((await process.StandardOutput.ReadLineAsync())!);
         Assert.Equal(("listening", PeerOfSeedZero), (line.GetProperty("event").GetString(), line.GetProperty("peerId").GetString()));
         var addresses = JsPeer.Strings(line, "addrs");
@@ -29,7 +30,7 @@ public class NetSessionTests
     [Fact]
     public async Task In_flight_command_completes_after_the_input_ends()
     {
-        using var process = Cli.Start(null, "net");
+        using var process = Process.Start(NetProcess.CreateStartInfo())!;
         await process.StandardInput.WriteLineAsync("""{"id":"p","cmd":"publish","topic":"t","size":10,"count":20,"rate":40}""");
         process.StandardInput.Close();
         var result = await Cli.WaitForExitAsync(process);
@@ -79,27 +80,14 @@ public class NetSessionTests
         Assert.Equal("""{"id":2,"ok":true}""", lines[^1].GetRawText());
     }
 
-    [SkippableFact]
-    public async Task Net_command_does_not_load_Akka()
-    {
-        Skip.IfNot(OperatingSystem.IsLinux(), "This test reads the loaded assemblies from /proc.");
-        await using var peer = await NetProcess.StartAsync();
-        await peer.CallAsync("publish", new { topic = "t", data = "x" });
-        await peer.CallAsync("dht.put", new { key = "/a/b", value = "c" });
-        var loaded = await File.ReadAllTextAsync($"/proc/{peer.Process.Id}/maps");
-        Assert.Contains("Hyperspace.Libp2p.dll", loaded, StringComparison.Ordinal);
-        Assert.DoesNotContain("Akka", loaded, StringComparison.Ordinal);
-        Assert.DoesNotContain("Hyperspace.Actors.dll", loaded, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task Address_in_use_is_reported_without_a_stack_trace()
     {
         await using var other = await NetProcess.StartAsync();
-        var result = await Cli.RunAsync(null, "net", "--listen", $"{other.Addresses[0].WithoutPeer()}", "--json");
+        using var process = Process.Start(NetProcess.CreateStartInfo("--listen", $"{other.Addresses[0].WithoutPeer()}"))!;
+        var result = await Cli.WaitForExitAsync(process);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains(other.Addresses[0].GetValue("tcp")!, result.Output, StringComparison.Ordinal);
-        Assert.Empty(result.Errors);
+        Assert.Contains(other.Addresses[0].GetValue("tcp")!, Assert.Single(result.Errors.Trim().Split('\n')), StringComparison.Ordinal);
     }
 
     private static async Task RunAsync(string input, Stream output)

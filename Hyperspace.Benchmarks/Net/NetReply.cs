@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
-/// <summary>The base response to a <c>hyperspace net</c> command, with the command's id and a success flag.</summary>
+/// <summary>The base response to a the bare peer command, with the command's id and a success flag.</summary>
 internal record NetReply
 {
     [JsonPropertyOrder(-2)]

@@ -2,9 +2,9 @@ using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
-/// <summary>Options for the diagnostic peer of <c>hyperspace net</c>.</summary>
+/// <summary>Options for the bare peer.</summary>
 /// <param name="Listen">The addresses to listen on. If the list is empty, the peer only dials.</param>
 /// <param name="Seed">The seed for a deterministic key, or null to generate a random key.</param>
 /// <param name="DhtProtocol">The DHT's protocol id.</param>

@@ -1,10 +1,9 @@
 using System.Text.Json;
 using Hyperspace.Contracts;
-using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Host.Cli.Net;
+namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
 /// Reads commands, runs them concurrently and writes a response for each. The session ends at the end of input, on <c>quit</c>, or on cancellation.
@@ -208,7 +207,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         catch (Exception e)
         {
             // This is a bug. Write the stack trace to stderr, fail this command and keep serving the others.
-            await Terminal.Error.WriteLineAsync(e.ToString());
+            await Console.Error.WriteLineAsync(e.ToString());
             reply = new FailureReply($"{request.Cmd} failed: {e.GetType().Name}: {e.Message}");
         }
 

@@ -1,6 +1,6 @@
-using Hyperspace.Host.Cli.Net;
+using Hyperspace.Benchmarks.Net;
 
-namespace Hyperspace.Tests.Host.Net;
+namespace Hyperspace.Tests.BarePeer;
 
 public class LatencyHistogramTests
 {
