@@ -63,7 +63,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
           dotnet [ "csharpier"; "check"; "." ]
           dotnet [ "format"; "style"; solution; "--no-restore"; "--verify-no-changes" ]
           run "node" [ lint ]
-      "bench", "Run the benchmarks in docs/reference/benchmarks.md that need no data set, simulator or soak run.", [],
+      "bench", "Run the benchmarks loop, libp2p, payments and scale. See Hyperspace.Benchmarks/README.md.", [],
       fun () ->
            for scenario in [ "loop"; "libp2p"; "payments"; "scale" ] do
                dotnet ([ "run"; "--project"; "Hyperspace.Benchmarks" ] @ release @ [ "--"; scenario ])

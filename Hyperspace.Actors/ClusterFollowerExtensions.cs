@@ -23,7 +23,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// Extension methods that host a follower (ADR-0066). A peer can run as several processes, one of which is the leader. A follower is one of the other
+/// Extension methods that host a follower. A peer can run as several processes, one of which is the leader. A follower is one of the other
 /// processes, and handles a share of the peer's sessions, channels and inbound calls.
 /// </summary>
 public static class ClusterFollowerExtensions

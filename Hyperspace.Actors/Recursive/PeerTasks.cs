@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
-/// The only way for an endpoint to reach this peer's tasks. A reply or a view is returned once the state that it shows is on disk (ADR-0161). This type is
+/// The only way for an endpoint to reach this peer's tasks. A reply or a view is returned once the state that it shows is on disk. This type is
 /// thread-safe.
 /// </summary>
 public sealed class PeerTasks(IReadOnlyActorRegistry registry, ActorSystem system)

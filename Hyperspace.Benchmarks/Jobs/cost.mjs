@@ -16,8 +16,8 @@ const run = promisify(execFile)
 const pathOf = relative => fileURLToPath(new URL(relative, import.meta.url))
 const sum = numbers => numbers.reduce((total, number) => total + number, 0)
 
-const decisions = pathOf('../../docs/decisions')
-const prose = readdirSync(decisions).filter(name => name.startsWith('ADR')).map(name => readFileSync(join(decisions, name), 'utf8')).join('\n')
+const guides = pathOf('../../docs/guides')
+const prose = readdirSync(guides).filter(name => name.endsWith('.md')).map(name => readFileSync(join(guides, name), 'utf8')).join('\n')
 const excerpt = (item, length) => prose.slice((item * 7919) % (prose.length - length)).slice(0, length).toWellFormed()
 const textOf = item => `Summarize document ${item}.\n${excerpt(item, 2000 + ((item * 6151) % 18_000))}`
 

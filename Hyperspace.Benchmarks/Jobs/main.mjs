@@ -12,7 +12,7 @@ Usage: bench jobs --build FOLDER [options]
 
   --build FOLDER     Run the peers from this packed build or bin folder.
   --baseline FOLDER  Compare the cost, notes, path, sync and slow-start scenarios with this older build, and upgrade from it.
-  --data FOLDER      Import the lessons of this retrieval data set in the notes scenario (see docs/reference/benchmarks.md).
+  --data FOLDER      Import the lessons of this retrieval data set in the notes scenario (see Hyperspace.Benchmarks/Jobs/README.md).
   --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
   --sdk FOLDER       Use this TypeScript SDK for the baseline, or else for the build (default: sdk/typescript).
   --only NAME...     Run these scenarios (default: all except the power failures, which need root).

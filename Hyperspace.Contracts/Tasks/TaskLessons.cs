@@ -4,7 +4,7 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Contracts.Tasks;
 
-/// <summary>The caller's lessons for one call of a worker. They have only the task's authority, and the worker's peer never stores them (ADR-0166).</summary>
+/// <summary>The caller's lessons for one call of a worker. They have only the task's authority, and the worker's peer never stores them.</summary>
 /// <param name="Texts">The lessons, each after its label.</param>
 /// <param name="Audience">The circle or private scope of the caller's playbook. It is public if the worker is outside that audience.</param>
 public sealed partial record TaskLessons(IReadOnlyList<string> Texts, Audience Audience)

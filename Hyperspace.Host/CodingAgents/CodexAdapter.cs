@@ -64,7 +64,7 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
 
     public override bool HasSearchedWeb(JsonElement input) => TranscriptTail.Find(input, "\"web_search_call\"", entry => entry.FindString("type")) is not null;
 
-    // Only the transcript has a command's exit code (findings/codex-hooks-omit-the-exit-code.sh).
+    // Only the transcript has a command's exit code (Hyperspace.Tests/workarounds/codex-hooks-omit-the-exit-code.sh).
     public override HookResult ReadResult(JsonElement input)
     {
         var result = base.ReadResult(input);

@@ -69,7 +69,7 @@ internal sealed partial class GeminiAdapter(UserEnvironment user)
             ExitCode = long.TryParse(footer.Groups["code"].Value, out var code) ? code : 0,
             IsBackground = input.FindMember("tool_input")?.IsTrue("is_background") == true,
 
-            // See findings/gemini-cli-drops-hook-context-after-an-error.sh.
+            // See Hyperspace.Tests/workarounds/gemini-cli-drops-hook-context-after-an-error.sh.
             AcceptsContext = error is null,
         };
     }

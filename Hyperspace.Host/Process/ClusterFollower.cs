@@ -22,7 +22,7 @@ namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// Lets a follower process take on part of the leader's work. The follower reads the leader's address from the database and joins the leader's Akka cluster.
-/// After a failover, it joins the new leader's cluster. Under a leader of another build, it only forwards requests (ADR-0066).
+/// After a failover, it joins the new leader's cluster. Under a leader of another build, it only forwards requests.
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
 /// <param name="log">The follower's logging settings.</param>

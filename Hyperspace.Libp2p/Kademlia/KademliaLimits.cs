@@ -25,7 +25,7 @@ public static class KademliaLimits
 
     /// <summary>
     /// The maximum number of peers from one IPv4 /16 or IPv6 /32 in the routing table. This prevents an attacker with one network from controlling all peers
-    /// closest to a key (an eclipse attack). Loopback, private and link-local addresses are exempt (ADR-0013).
+    /// closest to a key (an eclipse attack). Loopback, private and link-local addresses are exempt.
     /// </summary>
     public const int MaxPeersPerIpGroup = 3;
 

@@ -37,8 +37,8 @@ public sealed record KademliaOptions
     public int Alpha { get; init; } = 10;
 
     /// <summary>
-    /// d: the number of independent search paths per query. The paths query different peers, so a malicious peer on one path cannot misdirect the whole query
-    /// (ADR-0013). A value of 1 gives standard Kademlia.
+    /// d: the number of independent search paths per query. The paths query different peers, so a malicious peer on one path cannot misdirect the whole query.
+    /// A value of 1 gives standard Kademlia.
     /// </summary>
     public int DisjointPaths { get; init; } = 3;
 

@@ -2,7 +2,8 @@ using System.CommandLine;
 using Hyperspace.Fuzz;
 using Hyperspace.Fuzz.Engine;
 
-// Fuzzes the decoders of Hyperspace.Libp2p. See ADR-0015.
+// Fuzzes the decoders of Hyperspace.Libp2p. The loop runs in this process, so that it also detects excessive allocations.
+// A target must be a pure function of its input. A failing input is minimized and saved in Corpus/TARGET, where the tests replay it.
 var target = new Argument<string?>("target") { Description = "The decoder to fuzz. If omitted, all targets are listed.", Arity = ArgumentArity.ZeroOrOne };
 var all = new Option<bool>("--all") { Description = "Fuzz all targets in sequence." };
 var minutes = new Option<double>("--minutes") { Description = "The time to fuzz each target, in minutes.", DefaultValueFactory = _ => 10 };

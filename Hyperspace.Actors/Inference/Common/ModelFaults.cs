@@ -2,7 +2,7 @@ using Hyperspace.Actors.Runtime.Models;
 
 namespace Hyperspace.Actors.Inference.Common;
 
-/// <summary>Decides what a provider's fault means for routing, for forwarded and translated requests alike (ADR-0130).</summary>
+/// <summary>Decides what a provider's fault means for routing, for forwarded and translated requests alike.</summary>
 public static class ModelFaults
 {
     /// <summary>Returns whether a fault describes the provider instead of the request. With status 429, even a size is the account's limit.</summary>

@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Inference.Providers;
 /// <summary>The parts of the peer that a <see cref="ProviderCharge"/> uses.</summary>
 internal sealed record ChargeServices(InvocationServices Calls, ActorSystem System, DailyQuotas Quotas, ScopedTokens Tokens, SpendingLines Lines);
 
-/// <summary>Counts one request to the operator's own provider against its token, its session and the day (ADR-0111).</summary>
+/// <summary>Counts one request to the operator's own provider against its token, its session and the day.</summary>
 /// <remarks>
 /// A request starts if its limits cover its estimated input, and then holds its allowed output. It waits if only other requests' reservations are in its way.
 /// Disposal replaces the estimate with the reported usage, even beyond a limit, because the provider bills that usage.

@@ -38,7 +38,8 @@ public sealed record AssignedLessons(string TaskType, IReadOnlyList<string> Less
 }
 
 /// <summary>
-/// Decides which lessons leave with a task, and which ones its worker receives (ADR-0166). This type is thread-safe.
+/// Decides which lessons leave with a task, and which ones its worker receives. They travel beside the parameters, so a lesson that changes
+/// between retries changes neither the call's identity nor its stored result. This type is thread-safe.
 /// </summary>
 public sealed class TaskPlaybooks(ContextBuilder builder, LessonOutcomes outcomes, IPeerDirectory directory, SharedLog? shared = null) : ITaskPlaybooks
 {

@@ -17,7 +17,10 @@ public enum HoldoutVerdict
     Harm,
 }
 
-/// <summary>Compares a circle's rated conversations with and without a playbook's lessons from feedback (ADR-0097).</summary>
+/// <summary>
+/// Compares a circle's rated conversations with and without a playbook's lessons from feedback. The test is sequential, because operators look at the
+/// result whenever they like.
+/// </summary>
 /// <param name="Verdict">The conclusion.</param>
 /// <param name="Test">The mean rewards behind the conclusion, or null if there are too few runs.</param>
 /// <param name="Counts">The counts that were used. They are of one kind of rater.</param>

@@ -61,7 +61,7 @@ internal sealed record Selection(LessonStage Stage, CheckCounts Counts)
 }
 
 /// <summary>
-/// Gives each of a playbook's lessons from feedback its stage (ADR-0097). The result does not depend on the order of its input, so all members select the same
+/// Gives each of a playbook's lessons from feedback its stage. The result does not depend on the order of its input, so all members select the same
 /// lessons from the same records.
 /// </summary>
 internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Examples;
 
-/// <summary>Owns the <see cref="ExampleIndex"/> of one task type. It stops when it is idle, or when other task types need its memory (ADR-0026).</summary>
+/// <summary>Owns the <see cref="ExampleIndex"/> of one task type. It stops when it is idle, or when other task types need its memory.</summary>
 internal sealed class TrajectoryActor : HandlerActor
 {
     private const int MaxMatches = 1000;

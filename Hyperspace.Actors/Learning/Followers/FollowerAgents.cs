@@ -20,7 +20,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Learning.Followers;
 
 /// <summary>
-/// Serves remote agents in a follower (ADR-0106). It chooses their lessons from snapshots, and redacts and stores their runs and feedback. The leader
+/// Serves remote agents in a follower. It chooses their lessons from snapshots, and redacts and stores their runs and feedback. The leader
 /// confirms each token, and learns of each change before it is acknowledged. This type is thread-safe.
 /// </summary>
 public sealed class FollowerAgents : IDisposable

@@ -14,7 +14,7 @@ public sealed record PublishedPlaybook(string Publisher, string TaskType);
 
 /// <summary>
 /// The playbooks to which the user subscribes, stored as one private record. A subscription delivers its lessons as labeled advice, and gives the publisher no
-/// other right (ADR-0102). This type is thread-safe.
+/// other right. This type is thread-safe.
 /// </summary>
 public sealed class LessonSubscriptions
 {

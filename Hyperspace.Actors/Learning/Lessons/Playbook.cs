@@ -5,7 +5,7 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 
-/// <summary>An immutable snapshot of a task type's selection and controls, which its <see cref="PlaybookCuratorActor"/> publishes (ADR-0097).</summary>
+/// <summary>An immutable snapshot of a task type's selection and controls, which its <see cref="PlaybookCuratorActor"/> publishes.</summary>
 /// <param name="TaskType">The task type.</param>
 /// <param name="Parts">One part for each circle or private scope that has records. An agent can read several.</param>
 internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Parts)

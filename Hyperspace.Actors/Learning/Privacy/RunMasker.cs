@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>
 /// Removes an end user's words from a run: the results, the free text in arguments, and their echoes in errors. Words that the reflector never reads cannot
-/// become a lesson (ADR-0090).
+/// become a lesson.
 /// </summary>
 internal static partial class RunMasker
 {

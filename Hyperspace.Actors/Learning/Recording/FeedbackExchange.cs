@@ -12,8 +12,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Recording;
 
 /// <summary>
-/// Brings feedback to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member
-/// (ADR-0096). This type is thread-safe.
+/// Brings feedback to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member.
+/// It is stored under a hash of the run's ID and encrypted with a key derived from that ID, so the sender needs no lookup. This type is thread-safe.
 /// </summary>
 internal sealed class FeedbackExchange : IDisposable
 {

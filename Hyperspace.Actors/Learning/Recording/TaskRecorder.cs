@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Learning.Recording;
 
 /// <summary>
-/// Records a delegated task as a run when it is first needed, and at most once (ADR-0166). Only the leader has this service. A failure of the store is thrown.
+/// Records a delegated task as a run when it is first needed, and at most once. Only the leader has this service. A failure of the store is thrown.
 /// This type is thread-safe.
 /// </summary>
 internal sealed class TaskRecorder(

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>Draws lessons from a task type's failed calls (ADR-0090). It states facts itself, and asks a model for rules.</summary>
+/// <summary>Draws lessons from a task type's failed calls. It states facts itself, and asks a model for rules.</summary>
 internal sealed class FailureProposer(string taskType, IRunStore store, LessonSelector selector, LessonWriter writer, TimeProvider time) : ILessonProposer
 {
     private readonly Dictionary<long, Request> _audits = [];

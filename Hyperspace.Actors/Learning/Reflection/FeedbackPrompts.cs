@@ -7,7 +7,7 @@ using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>The requests with which a model turns feedback into lessons, and the format of their answers (ADR-0096).</summary>
+/// <summary>The requests with which a model turns feedback into lessons, and the format of their answers.</summary>
 internal static class FeedbackPrompts
 {
     private const string Reflection = """

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>
-/// Turns rated runs into lessons and counts, by a reflection and its audit (ADR-0096). A run stays unread until both have succeeded, so a restart or a failed
+/// Turns rated runs into lessons and counts, by a reflection and its audit. A run stays unread until both have succeeded, so a restart or a failed
 /// request loses nothing.
 /// </summary>
 /// <param name="taskType">The task type.</param>

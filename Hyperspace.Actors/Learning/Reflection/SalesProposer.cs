@@ -17,7 +17,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>
-/// Draws lessons from the calls that this peer served, and proposes them to the seller (ADR-0102). It states an argument's form itself, and asks the configured
+/// Draws lessons from the calls that this peer served, and proposes them to the seller. It states an argument's form itself, and asks the configured
 /// model about other failures. Its evidence is the call history, so a restart loses none.
 /// </summary>
 internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonProposer

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// x402's standard <c>batch-settlement</c> escrow (ADR-0065). Transactions are sent by a facilitator, this peer's wallet or the counterparty. The result of
+/// x402's standard <c>batch-settlement</c> escrow. Transactions are sent by a facilitator, this peer's wallet or the counterparty. The result of
 /// an operation is always read from the chain.
 /// </summary>
 internal sealed partial class BatchEscrow : IEscrow

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// A running step of a state machine, written as an async method. Unlike a <see cref="Task"/>, a flow always resumes on the thread that completes what it
-/// awaits, so the same inputs give the same result. An exception is a bug, and reaches that thread. Await only other flows (ADR-0006).
+/// awaits, so the same inputs give the same result. An exception is a bug, and reaches that thread. Await only other flows.
 /// </summary>
 [AsyncMethodBuilder(typeof(FlowBuilder))]
 internal class Flow : INotifyCompletion

@@ -357,7 +357,7 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         return await ReplyAsync(State.Decide(statement));
     }
 
-    // Safe to defer: if a crash loses this event, the call counts as lost and can be refunded (ADR-0057).
+    // Safe to defer: if a crash loses this event, the call counts as lost and can be refunded.
     private async Flow<object> MarkDeliveredAsync(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Decides how a payee's journal catches up with the payer's (ADR-0045). A channel's charges and refunds only grow, and the payee records each one first. A
+/// Decides how a payee's journal catches up with the payer's. A channel's charges and refunds only grow, and the payee records each one first. A
 /// higher total at the payer therefore means that the payee has lost events.
 /// </summary>
 internal static class StatementRules

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
-/// Tracks the outside text that each local reader has received, and the repositories in which each coding agent's session has worked (ADR-0071).
+/// Tracks the outside text that each local reader has received, and the repositories in which each coding agent's session has worked.
 /// The log is a private record, because an agent's context outlives a restart of the peer. If the record is lost, all coding agents count as
 /// exposed for a working day. This type is thread-safe.
 /// </summary>

@@ -2,7 +2,10 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Network.Reputation;
 
-/// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
+/// <summary>
+/// The rules that convert evidence to a stranger's trust weight, from 0 to 1. Identities are free, so the weight follows how well the stranger's published
+/// outcomes predict this peer's own. The estimate subtracts one standard error, which cancels a few lucky matches. Weights are never shared.
+/// </summary>
 internal static class AuthorTrustRules
 {
     /// <summary>The number of an author's published outcomes that this peer must verify before it adjusts its trust in that author.</summary>

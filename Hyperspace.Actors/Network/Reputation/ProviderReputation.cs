@@ -1,6 +1,9 @@
 namespace Hyperspace.Actors.Network.Reputation;
 
-/// <summary>The evidence about a provider, and the formula for its reputation. See ADR-0100.</summary>
+/// <summary>
+/// The evidence about a provider, and the formula for its reputation. Each rater has one vote. Amounts have no effect, because payments between an
+/// attacker's identities are free.
+/// </summary>
 /// <param name="Calls">This peer's calls, corrected by the outcomes of their runs.</param>
 /// <param name="KnownRatings">The votes of this peer, of the peers that the user trusts, and of strangers whose reports predicted local outcomes.</param>
 /// <param name="AnonymousRatings">The votes of all other strangers.</param>

@@ -7,8 +7,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
-/// An actor under <c>/user/transport</c> through which the primitives use the network (ADR-0103). Its work on the network outlives a restart. It is degraded
-/// for a minute after it has lost or refused a message.
+/// An actor under <c>/user/transport</c> through which the primitives use the network. It owns no socket, so its work on the network outlives a
+/// restart. It is degraded for a minute after it has lost or refused a message.
 /// </summary>
 internal abstract class TransportActor : HandlerActor
 {

@@ -6,7 +6,10 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
-/// <summary>The rules for a backup: a second call for a stranger's slow step, at another worker (ADR-0131).</summary>
+/// <summary>
+/// The rules for a backup: a second call for a stranger's slow step, at another worker. A backup is persisted before it starts, so a crash cannot pay a
+/// third worker. The slower call gets time to finish: canceling it with a refund would rob honest workers, and without one would reward hanging.
+/// </summary>
 internal static class StepBackups
 {
     /// <summary>The attempt number of a backup. No other call has it, so the backup has one idempotency key and runs at most once.</summary>

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
-/// <summary>Converts a task, or one of its steps, to a run with the text that its caller wrote and received (ADR-0166).</summary>
+/// <summary>Converts a task, or one of its steps, to a run with the text that its caller wrote and received.</summary>
 internal static class TaskRuns
 {
     private const int MaxRecordedSteps = 64;

@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Recursive.Judging;
 
 /// <summary>
 /// Applies a <see cref="Judgement"/>. It finds the answers of the named work, and passes the score to the three stores that learn from them: the workers'
-/// outcomes, the matrix that ranks search results, and the reputations. No other type decides that (ADR-0022). This type is thread-safe.
+/// outcomes, the matrix that ranks search results, and the reputations. No other type decides that. This type is thread-safe.
 /// </summary>
 internal sealed class Judge(TaskServices services)
 {

@@ -57,7 +57,10 @@ internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preferenc
     public bool IsExpensive { get; init; }
 }
 
-/// <summary>The pure function that decides which workers may get a step, and in which order (ADR-0160).</summary>
+/// <summary>
+/// The pure function that decides which workers may get a step, and in which order. Strangers' ratings are no input, because free identities could use
+/// them to direct every single task to one worker.
+/// </summary>
 internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistakes)
 {
     // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.

@@ -18,7 +18,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.Cluster;
 
-/// <summary>Extension methods that make a process the leader or a follower of a cluster (ADR-0066).</summary>
+/// <summary>Extension methods that make a process the leader or a follower of a cluster.</summary>
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);

@@ -8,7 +8,7 @@ internal static class TerminationExtensions
     /// <summary>
     /// Registers <paramref name="close"/> to run after all actors have stopped. All registered actions run in parallel, and the peer's shutdown waits for every
     /// one of them. Akka's own termination callbacks are not used, because Akka waits for only one of them to finish (see
-    /// findings/akka-terminate-completes-before-callbacks-finish.sh).
+    /// Hyperspace.Tests/workarounds/akka-terminate-completes-before-callbacks-finish.sh).
     /// </summary>
     public static void CloseAfterTermination(this ActorSystem system, Action close) =>
         CoordinatedShutdown

@@ -8,7 +8,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Runtime.Engine;
 
-/// <summary>Extension methods that start actors under the root of their <see cref="Component"/> (ADR-0085).</summary>
+/// <summary>Extension methods that start actors under the root of their <see cref="Component"/>.</summary>
 public static class RootExtensions
 {
     /// <summary>Returns the components that have a root in a peer with these options.</summary>

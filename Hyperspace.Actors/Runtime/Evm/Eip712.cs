@@ -6,7 +6,7 @@ using Nethereum.Signer.EIP712;
 namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
-/// Computes EIP-712 digests of fixed struct types with Nethereum (ADR-0002). A type has a <see cref="StructAttribute"/>, and each member has a
+/// Computes EIP-712 digests of fixed struct types with Nethereum. A type has a <see cref="StructAttribute"/>, and each member has a
 /// <see cref="ParameterAttribute"/>. Declare an <c>address</c> as a hex string, an integer as a <c>BigInteger</c> and <c>bytes32</c> as a byte array.
 /// </summary>
 internal static class Eip712

@@ -40,7 +40,7 @@ internal sealed record TransferAuthorization(
     /// <summary>Returns whether the signature is the owner's canonical signature of this authorization.</summary>
     public bool IsSigned(TokenDomain token, ReadOnlySpan<byte> signature)
     {
-        // A seller runs this check for every paid HTTP request, so it avoids Nethereum (ADR-0002).
+        // A seller runs this check for every paid HTTP request, so it avoids Nethereum's slower encoder.
         Span<byte> encoded = stackalloc byte[7 * Word];
         encoded.Clear();
         TransferTypeHash.CopyTo(encoded);

@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Runtime.Files;
 
 /// <summary>
-/// Stores each file once, under its hash, together with the parties that may read it (ADR-0145). Nothing is opened before the first file. This type is
-/// thread-safe.
+/// Stores each file once, under its hash, together with the parties that may read it. A reference is no secret, because it appears in traces and
+/// prompts, so access depends on those parties alone. Nothing is opened before the first file. This type is thread-safe.
 /// </summary>
 public sealed partial class FileStore(PeerOptions options, TimeProvider time, ILogger<FileStore> log) : IDisposable
 {

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace Hyperspace.Actors.Runtime.Search;
 
-/// <summary>How well a text matches a query, on a scale that does not depend on the other results (ADR-0068).</summary>
+/// <summary>How well a text matches a query, on a scale that does not depend on the other results.</summary>
 /// <param name="Lexical">The normalized BM25 score. One rare word of a short query gives about 0.5.</param>
 /// <param name="Terms">The number of query terms in the text.</param>
 /// <param name="Cosine">The similarity of the embeddings, or null if the text or the query has none.</param>

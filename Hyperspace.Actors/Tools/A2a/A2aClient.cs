@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tools.A2a;
 
 /// <summary>
-/// A client that calls one agent over A2A 1.0 or 0.3. Responses are limited in size, and the agent's errors are returned instead of thrown. ADR-0042 explains
-/// why no existing A2A library is used.
+/// A client that calls one agent over A2A 1.0 or 0.3. Responses are limited in size, and the agent's errors are returned instead of thrown.
+/// The A2A package is not used, because it supports only 1.0 and has no limit on responses. A message that the agent has accepted is never sent again.
 /// </summary>
 /// <param name="http">The HTTP client that sends the requests.</param>
 /// <param name="agent">The agent's endpoint and protocol.</param>

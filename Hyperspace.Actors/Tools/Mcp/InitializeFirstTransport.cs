@@ -7,8 +7,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
 /// A transport that makes the MCP client start with <c>initialize</c> instead of <c>server/discover</c>. Some servers exit when they receive
-/// <c>server/discover</c>. Others answer it so slowly that the client falls back to an older protocol revision. That fallback can change a tool's results. See
-/// docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// <c>server/discover</c>. Others answer it so slowly that the client falls back to an older protocol revision. That fallback can change a tool's results.
 /// </summary>
 internal sealed class InitializeFirstTransport(IClientTransport inner) : IClientTransport
 {

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <summary>
 /// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. An HTTP server that has been idle may fail its first
 /// requests while it starts up. If both attempts fail for an HTTP server, <c>initialize</c> is therefore tried again. The last resort for an HTTP server is the
-/// older HTTP+SSE transport from 2024. See docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// older HTTP+SSE transport from 2024. Only a response advances to the next attempt, so the revision never depends on timing.
 /// </summary>
 internal sealed class McpServerHandshake(
     McpServerSpec spec,

@@ -38,7 +38,10 @@ internal enum TurnOutcome
     Limited,
 }
 
-/// <summary>Classifies the responses of providers, for calls, fallbacks, steps and model requests alike (ADR-0130).</summary>
+/// <summary>
+/// Classifies the responses of providers, for calls, fallbacks, steps and model requests alike. Work that did not run goes to the next provider or waits.
+/// A call whose outcome is unknown never reaches a second tool.
+/// </summary>
 public static class TurnOutcomes
 {
     /// <summary>Returns whether a refusal's code means that its provider cannot run the work now, although another might.</summary>

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// <summary>An event that records all lessons of a tool.</summary>
 internal sealed record SellerLessonsChanged(string Tool, ImmutableList<SellerLesson> Lessons) : ToolRegistryEvent;
 
-/// <summary>The lessons that travel with a registry's tools, and the rules for changing them (ADR-0102).</summary>
+/// <summary>The lessons that travel with a registry's tools, and the rules for changing them.</summary>
 internal sealed class SellerLessonBook(ToolRegistryState registry)
 {
     /// <summary>Returns the lessons of one registered tool, or of all for null.</summary>

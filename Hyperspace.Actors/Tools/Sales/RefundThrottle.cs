@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Limits the refunded work of this process by making callers wait (ADR-0130). Each caller has a breaker for each tool. Identities are free, so the
+/// Limits the refunded work of this process by making callers wait. Each caller has a breaker for each tool. Identities are free, so the
 /// strangers whose calls do not mostly succeed also share one rate for each tool. This type is thread-safe.
 /// </summary>
 /// <remarks>Nothing is stored or shared in a cluster, because a pause lasts seconds.</remarks>

@@ -23,7 +23,8 @@ public sealed record SchemaError(string Path, string Reason)
 
 /// <summary>
 /// A compiled, reusable JSON Schema that supports the draft-07 and 2020-12 validation vocabularies. Only local <c>$ref</c>s are resolved, and nothing is
-/// fetched. Unsupported parts are left for the tool's server to validate. This type is thread-safe. See docs/decisions/ADR-0003-json-schema.md.
+/// fetched. Unsupported parts are left for the tool's server to validate. Schemas come from strangers, so the work per validation is bounded,
+/// which JsonSchema.Net cannot guarantee. This type is thread-safe.
 /// </summary>
 public sealed class JsonSchema
 {

@@ -9,7 +9,10 @@ using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Recognizes outside text in everything that the API returns to an agent, and derives the origin of the agent's own text (ADR-0071).</summary>
+/// <summary>
+/// Recognizes outside text in everything that the API returns to an agent, and derives the origin of the agent's own text. The origin follows what the
+/// agent has read instead of what it has copied, because a model can paraphrase.
+/// </summary>
 internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 {
     /// <summary>The API's name for <see cref="TextOrigin.Stranger"/>.</summary>

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>Selects the default endpoint on which a cluster process listens for the other processes (ADR-0058).</summary>
+/// <summary>Selects the default endpoint on which a cluster process listens for the other processes.</summary>
 internal static class ClusterAddress
 {
     /// <summary>

@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
 /// Creates spans for HTTP requests, following the OpenTelemetry semantic conventions for servers. ASP.NET Core's built-in spans are not used, because they are
-/// created even for requests that are not sampled. Those built-in spans add more overhead per call than all metrics combined (ADR-0047).
+/// created even for requests that are not sampled. Those built-in spans add more overhead per call than all metrics combined.
 /// </summary>
 internal static class RequestTraces
 {

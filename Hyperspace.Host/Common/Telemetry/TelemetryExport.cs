@@ -74,7 +74,7 @@ internal static class TelemetryExport
         exporter.Endpoint = settings.Endpoint;
         exporter.TimeoutMilliseconds = settings.TimeoutMilliseconds;
 
-        // The SDK's header string cannot express a comma in a value (findings/otlp-dotnet-splits-headers-at-escaped-commas.sh).
+        // The SDK's header string cannot express a comma in a value (Hyperspace.Tests/workarounds/otlp-dotnet-splits-headers-at-escaped-commas.sh).
         var makeClient = exporter.HttpClientFactory;
         exporter.Headers = null;
         exporter.HttpClientFactory = () =>

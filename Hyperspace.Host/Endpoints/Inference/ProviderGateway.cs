@@ -20,7 +20,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
-/// <summary>Forwards requests to the operator's own providers, and observes a copy (ADR-0111).</summary>
+/// <summary>Forwards requests to the operator's own providers, and observes a copy.</summary>
 /// <remarks>
 /// A request changes only in the key, the model <c>auto</c>, the lessons, other tenants' item IDs, and the request for usage.
 /// The client receives the provider's status, headers and bytes.

@@ -5,7 +5,7 @@ using Hyperspace.Fuzz.Engine;
 namespace Hyperspace.Tests.Fuzz;
 
 /// <summary>
-/// Runs every decoder on the inputs that the fuzzer found earlier and on new random inputs. For long runs, use the fuzz command (see ADR-0015).
+/// Runs every decoder on the inputs that the fuzzer found earlier and on new random inputs. For long runs, use Hyperspace.Tests/Fuzz.
 /// </summary>
 public class DecoderTests
 {

@@ -78,7 +78,7 @@ public sealed class SharedSalesTests
     private static ActorSystem Create() =>
         ActorSystem.Create("sales", ConfigurationFactory.ParseString(Settings).WithFallback(DistributedData.DefaultConfig()));
 
-    // Looks for a UID with which a merge restores removed elements: see findings/akka-ddata-orset-merge-restores-removed-elements.sh.
+    // Looks for a UID with which a merge restores removed elements: see Hyperspace.Tests/workarounds/akka-ddata-orset-merge-restores-removed-elements.sh.
     private static ActorSystem CreateMisordered(ActorSystem other)
     {
         var earlier = VersionVector.Empty.Increment(Cluster.Get(other).SelfUniqueAddress);

@@ -9,7 +9,7 @@ using Nethereum.Signer.EIP712;
 
 namespace Hyperspace.Tests.Evm;
 
-/// <summary>Verifies this peer's EIP-712 signatures with the Nethereum.Signer.EIP712 package (ADR-0002).</summary>
+/// <summary>Verifies this peer's EIP-712 signatures with the Nethereum.Signer.EIP712 package.</summary>
 public class Eip712Tests
 {
     private static readonly byte[] Key = Keccak256.Hash("cow"u8);

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>Tests the rules of ADR-0100, and the thresholds of the attacks that SECURITY.md reports.</summary>
+/// <summary>Tests the rules for a provider's reputation, and the thresholds of the attacks that docs/concepts/security.md reports.</summary>
 public sealed class ProviderReputationTests
 {
     private const string Shop = "shop";

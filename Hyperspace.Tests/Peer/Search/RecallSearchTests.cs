@@ -23,7 +23,7 @@ public sealed class RecallSearchTests
 
     public RecallSearchTests(ITestOutputHelper output) => (_output, _search) = (output, new(_catalog, _directory, new FakeTimeProvider(MemoryPeer.Now)));
 
-    /// <summary>Guards the figures of the <c>lessons</c> benchmark in docs/reference/benchmarks.md.</summary>
+    /// <summary>Guards the retrieval quality that the <c>lessons</c> benchmark measures.</summary>
     [ThoroughFact]
     public void Development_queries_find_their_lessons_and_unrelated_queries_find_none()
     {

@@ -89,7 +89,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
             reached.AddRange(code == ErrorCodes.OperationDenied ? [] : [method]);
         }
 
-        // An addition gives existing tokens a right by an upgrade. ADR-0150 allows that only for tool.recover.
+        // An addition gives existing tokens a right by an upgrade. That is safe for tool.recover, which returns a result already bought.
         Assert.Equal(
             "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback runs.erase "
                 + "state.begin state.cancel state.end state.get tool.cancel tool.invoke tool.recover",

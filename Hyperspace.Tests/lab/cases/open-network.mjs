@@ -58,7 +58,7 @@ export default async function (lab) {
     const searchMatrix = async (peer) => (await peer.rpc('matrix.search', { query: sentence })).map((hit) => hit.id);
     assert.equal((await firstSearch('by matrix.search', searchMatrix))[0], 'good');
 
-    // Strangers' ratings order searches, but select no worker (ADR-0160).
+    // Strangers' ratings order searches, but select no worker.
     await asNewcomer(async (peer) => {
       const [best] = (await peer.rpc('tool.discover', { query: 'adds numbers' })).filter(isWorker);
       assert.ok(best.id.startsWith(sellers[2].id), "A newcomer's search must list the good worker first.");
@@ -82,7 +82,7 @@ export default async function (lab) {
     assert.ok((await asNewcomer(describe)).includes(lesson.text), 'A newcomer must receive the lesson before its first call.');
     console.log(`  a newcomer reads the lesson from ${lesson.buyers} buyers: ${lesson.text}`);
 
-    // Over 40 % of a seller's raters exclude it (ADR-0100), which takes eight identities here.
+    // Over 40 % of a seller's raters exclude it, which takes eight identities here.
     const attackers = await lab.crowd('attacker', 7);
     await attack(attackers.slice(0, 1), good, -1);
     assert.equal((await firstSearch('1 identity buries the good seller', discover))[0], 'good');

@@ -2,7 +2,10 @@ using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Delivery.Retrieval;
 
-/// <summary>Decides which matches are good enough to show. ADR-0068 explains the thresholds.</summary>
+/// <summary>
+/// Decides which matches are good enough to show. Scores and thresholds are absolute, so that a search can return nothing. The thresholds are for 1,000 items.
+/// Each item's threshold depends on whether it has a cosine, so a backlog of embeddings or another language needs no special case.
+/// </summary>
 internal static class RecallGate
 {
     /// <summary>A hook shows only lessons with at least this share of the best score.</summary>

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
-/// <summary>The calls with which a follower serves agents (ADR-0106). They go only to the leader, and hold no token's secret.</summary>
+/// <summary>The calls with which a follower serves agents. They go only to the leader, and hold no token's secret.</summary>
 internal static class AgentMessages
 {
     /// <summary>A follower's small requests since its last batch. The reply is a batch with one result for each.</summary>

@@ -7,7 +7,7 @@ using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
-/// A process's view of its Akka cluster (ADR-0066). The leader process creates the cluster. The other processes are followers. The
+/// A process's view of its Akka cluster. The leader process creates the cluster. The other processes are followers. The
 /// cluster shuts down when the leader stops being the leader. This type is thread-safe.
 /// </summary>
 internal sealed class PeerCluster : Setup

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 /// A map that the leader writes and every follower reads locally. The entries are spread over last-writer-wins maps in Akka.DistributedData, and a change sends
 /// only the affected buckets. A header lists each bucket's version, so a follower knows when it has received a whole change.
 /// </summary>
-/// <remarks>Buckets have integer keys: see findings/akka-ddata-resends-unchanged-maps-with-string-keys.sh.</remarks>
+/// <remarks>Buckets have integer keys: see Hyperspace.Tests/workarounds/akka-ddata-resends-unchanged-maps-with-string-keys.sh.</remarks>
 /// <param name="name">The prefix of the map's DistributedData keys.</param>
 /// <param name="batchDelay">How long the leader collects changes before it sends them.</param>
 internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)

@@ -14,11 +14,11 @@ namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 internal sealed record BackendCalls(string Backend, string Caller, bool IsStranger, int Count) : IInternalMessage;
 
 /// <summary>
-/// The state of sales that every process of a cluster writes, as CRDTs in Akka.DistributedData (ADR-0104). A write never waits, and a read returns the local
+/// The state of sales that every process of a cluster writes, as CRDTs in Akka.DistributedData. A write never waits, and a read returns the local
 /// replica's last merge. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// The scripts findings/akka-ddata-*.sh explain two choices. All keys are integers. Each update resets its delta, so that only whole states travel.
+/// All keys are integers, and each update resets its delta, so that only whole states travel. See Hyperspace.Tests/workarounds/akka-ddata-*.sh.
 /// </remarks>
 internal sealed class SharedSales
 {
@@ -133,7 +133,8 @@ internal sealed class SharedSales
             ScheduleSample();
         }
 
-        // A merge can restore a removed element, and the next merge drops it: see findings/akka-ddata-orset-merge-restores-removed-elements.sh.
+        // A merge can restore a removed element, and the next merge drops it.
+        // See Hyperspace.Tests/workarounds/akka-ddata-orset-merge-restores-removed-elements.sh.
         private static ORSet<long> WithoutRemoved(ORSet<long> failures) => new ORSet<long>().Merge(failures);
 
         private void UpdateFailures(Func<ORSet<long>, ORSet<long>> change) =>

@@ -14,7 +14,8 @@ internal interface ISyncedOnDemand;
 
 /// <summary>
 /// Puts all events that <see cref="Journals.Default"/> has accepted on disk. Call it before a reply that depends on a write about money, rights or a task.
-/// Each write to <see cref="Journals.Payments"/> does so by itself. PostgreSQL syncs every commit, so nothing is left to do there (ADR-0161).
+/// Each write to <see cref="Journals.Payments"/> does so first, so a power failure leaves both journals as a crash of the process could have left them.
+/// PostgreSQL syncs every commit, so nothing is left to do there.
 /// </summary>
 public sealed class JournalSync : Setup
 {

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// The snapshot store of Akka.Persistence.Sql, with retries during a short database outage. It ignores the lower bounds of selection criteria
-/// (findings/akka-sql-snapshot-deletion-ignores-min-sequence-nr.sh).
+/// (Hyperspace.Tests/workarounds/akka-sql-snapshot-deletion-ignores-min-sequence-nr.sh).
 /// </summary>
 internal sealed class PostgresSnapshots(Config config) : SqlSnapshotStore(config)
 {

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>
 /// A store that keeps its data in tables instead of an event journal. If the peer uses PostgreSQL, the store's rows are kept there. Each process then has a
-/// copy of the rows in a local SQLite file, called a mirror (ADR-0066).
+/// copy of the rows in a local SQLite file, called a mirror.
 /// </summary>
 /// <param name="FileName">The name of the mirror file in the data directory, which is also the store's name in the database.</param>
 /// <param name="Open">Opens the file at a path and creates its tables.</param>

@@ -10,9 +10,9 @@ using Hyperspace.Actors.Runtime.Persistence.Journal;
 namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
-/// The Akka.Persistence journal for SQLite. It replaces Akka.Persistence.Sql and uses the same tables (ADR-0049). When an actor's events are deleted, the last
-/// one is kept as a tombstone, so that its sequence number is never reused. The table's newest row is therefore never removed, so the <c>ordering</c> column
-/// always increases. This makes <c>AUTOINCREMENT</c> unnecessary, which saves one page write per commit.
+/// The Akka.Persistence journal for SQLite. It uses the tables of Akka.Persistence.Sql, but is faster because it prepares its statements.
+/// When an actor's events are deleted, the last one is kept as a tombstone, so that its sequence number is never reused. The table's newest row is
+/// therefore never removed, so the <c>ordering</c> column always increases. This makes <c>AUTOINCREMENT</c> unnecessary, which saves one page write per commit.
 /// </summary>
 internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 {

@@ -232,7 +232,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         return $"done {marker}";
     }
 
-    // A seller records a delivery after it has sent the result. If that write fails, the doubt is resolved in the buyer's favor (ADR-0057).
+    // A seller records a delivery after it has sent the result. If that write fails, the doubt is resolved in the buyer's favor.
     private async Task WatchDiskAsync(Order order)
     {
         var failures = order.Account.Seller.Disk.Failures;
