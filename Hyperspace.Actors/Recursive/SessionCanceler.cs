@@ -6,6 +6,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive;
 
@@ -45,7 +46,7 @@ internal sealed class SessionCanceler(TaskServices services)
     private async Task WaitForCallsAsync(TaskCommands.CancelSession cancel)
     {
         var get = new SessionCommands.Get(cancel.SessionId, SessionCommands.NoSteps) { Scope = cancel.Scope };
-        for (var delay = InitialPollInterval; delay < MaxPollInterval; delay *= 2)
+        for (var delay = InitialPollInterval; delay < MaxPollInterval; delay = ExponentialBackoff.GetNext(delay, MaxPollInterval))
         {
             var session = await services.AskSessionAsync<SessionView>(get).ConfigureAwait(false);
             if (session.Value is not { RunningCalls: > 0 })

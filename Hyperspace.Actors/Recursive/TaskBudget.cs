@@ -10,6 +10,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive;
 
@@ -248,7 +249,7 @@ internal sealed class TaskBudget(TaskServices services)
             }
 
             await Task.Delay(wait, services.Time, stopping).ConfigureAwait(false);
-            wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval;
+            wait = ExponentialBackoff.GetNext(wait, MaxPollInterval);
         }
     }
 }

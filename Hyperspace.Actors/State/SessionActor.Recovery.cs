@@ -7,6 +7,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.State;
 
@@ -165,7 +166,7 @@ internal sealed partial class SessionActor
             channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), poll.ReservationId) { SessionId = poll.Session });
         }
 
-        var next = poll.NextDelay * 2 < _options.MaxResolveDelay ? poll.NextDelay * 2 : _options.MaxResolveDelay;
+        var next = ExponentialBackoff.GetNext(poll.NextDelay, _options.MaxResolveDelay);
         Timers.StartSingleTimer((poll.Session, poll.ReservationId), poll with { NextDelay = next }, poll.NextDelay);
     }
 

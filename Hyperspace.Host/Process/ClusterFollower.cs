@@ -124,7 +124,7 @@ internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Acti
                 continue;
             }
 
-            delay = leader == previousLeader ? TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, MaxBackoff.Ticks)) : InitialBackoff;
+            delay = leader == previousLeader ? ExponentialBackoff.GetNext(delay, MaxBackoff) : InitialBackoff;
             if (!await DelayAsync(previousLeader is null ? TimeSpan.Zero : delay, leader))
             {
                 continue;

@@ -90,7 +90,7 @@ internal sealed class PeerLink(
                 return;
             }
 
-            delay = TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, options.ReopenDelay.Ticks * MaxDelayFactor));
+            delay = ExponentialBackoff.GetNext(delay, options.ReopenDelay * MaxDelayFactor);
         }
     }
 

@@ -32,11 +32,7 @@ internal sealed class RefreshSchedule(TimeSpan firstDelay, DateTimeOffset now)
     public void OnRefreshed(DateTimeOffset now)
     {
         _refreshedAt = now;
-        if (_delay < KademliaLimits.SettledRefreshInterval)
-        {
-            _delay = 2 * _delay;
-        }
-
+        _delay = ExponentialBackoff.GetNext(_delay, KademliaLimits.SettledRefreshInterval);
         IsFirst = false;
     }
 

@@ -17,7 +17,7 @@ internal sealed class MdnsDialHistory(int maxEntries)
         var key = GetKey(found);
         if (_dials.TryGetValue(key, out var last))
         {
-            if (last.Attempts >= MdnsLimits.MaxDialAttempts || now - last.At < InitialBackoff * (1 << (last.Attempts - 1)))
+            if (last.Attempts >= MdnsLimits.MaxDialAttempts || now - last.At < ExponentialBackoff.GetDelay(InitialBackoff, last.Attempts - 1))
             {
                 return false;
             }

@@ -23,7 +23,7 @@ internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
             return false;
         }
 
-        _interval = TimeSpan.FromTicks(Math.Min(maxInterval.Ticks, Math.Max(TimeSpan.TicksPerSecond, _interval.Ticks * 2)));
+        _interval = ExponentialBackoff.GetNext(_interval, maxInterval, initial: TimeSpan.FromSeconds(1));
         DueAt = now + _interval;
         return true;
     }

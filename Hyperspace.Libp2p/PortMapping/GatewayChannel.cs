@@ -52,7 +52,7 @@ internal sealed class GatewayChannel(GatewayRoute route, TimeProvider time) : IG
             for (var transmission = 0; transmission < Transmissions; transmission++)
             {
                 await socket.SendToAsync(request, gateway, cancellationToken).ConfigureAwait(false);
-                using var timeout = new TimedCancellation(InitialTimeout * (1 << transmission), time, cancellationToken);
+                using var timeout = new TimedCancellation(ExponentialBackoff.GetDelay(InitialTimeout, transmission), time, cancellationToken);
                 try
                 {
                     while (true)

@@ -92,7 +92,7 @@ internal sealed class PortMapper
     private MappingOutcome Fail(string detail)
     {
         var delay = _backoff;
-        _backoff = TimeSpan.FromTicks(Math.Min(_backoff.Ticks * 2, PortMappingLimits.MaxBackoff.Ticks));
+        _backoff = ExponentialBackoff.GetNext(_backoff, PortMappingLimits.MaxBackoff);
         return new MappingOutcome(null, detail, delay);
     }
 }

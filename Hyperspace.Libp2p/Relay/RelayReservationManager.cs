@@ -359,9 +359,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
 
         // A relay that grants reservations and drops them again must back off like one that refuses them.
         var wasStable = attempt.Listener is not null && now - attempt.StartedAt >= RelayReservationLimits.HandoverPeriod;
-        entry.Backoff = wasStable
-            ? TimeSpan.Zero
-            : TimeSpan.FromTicks(Math.Clamp(entry.Backoff.Ticks * 2, InitialBackoff.Ticks, RelayReservationLimits.MaxBackoff.Ticks));
+        entry.Backoff = wasStable ? TimeSpan.Zero : ExponentialBackoff.GetNext(entry.Backoff, RelayReservationLimits.MaxBackoff, InitialBackoff);
         entry.RetryAt = now + entry.Backoff;
         entry.Failures = attempt.Listener is null ? entry.Failures + 1 : 0;
         entry.WasUnreachable = attempt.Listener is null && _switch.FindDirectConnection(entry.Relay) is null;

@@ -6,7 +6,6 @@ namespace Hyperspace.Libp2p.Rendezvous;
 internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
 {
     private const int MaxRestartsPerWindow = 6;
-    private const int MaxDoublings = 20;
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ThrottledDelay = TimeSpan.FromMinutes(1);
@@ -38,9 +37,8 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
     /// <summary>Ends an attempt and increases the delay.</summary>
     public void BackOff(DateTimeOffset now)
     {
-        var doublings = Math.Clamp(_attempts - quickAttempts, 0, MaxDoublings);
+        End(now, ExponentialBackoff.GetDelay(InitialDelay, _attempts - quickAttempts, maxDelay));
         _attempts++;
-        End(now, Min(maxDelay, InitialDelay * Math.Pow(2, doublings)));
     }
 
     /// <summary>Ends an attempt that succeeded, and schedules the next one.</summary>

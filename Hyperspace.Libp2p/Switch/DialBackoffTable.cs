@@ -76,7 +76,7 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     /// <summary>Returns the delay after a number of failures. <paramref name="jitter"/> is a random value in [0, 1).</summary>
     internal TimeSpan ComputeDelay(int failures, double jitter)
     {
-        var fullDelay = Math.Min(maxBackoff.TotalSeconds, initialBackoff.TotalSeconds * Math.Pow(2, Math.Min(failures - 1, 40)));
+        var fullDelay = ExponentialBackoff.GetDelay(initialBackoff, failures - 1, maxBackoff).TotalSeconds;
         return TimeSpan.FromSeconds(fullDelay * (0.5 + jitter / 2));
     }
 

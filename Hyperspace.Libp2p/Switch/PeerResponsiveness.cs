@@ -57,7 +57,7 @@ internal sealed class PeerResponsiveness(int capacity, TimeProvider time)
                 return false;
             }
 
-            entry.NextProbe = After(TimeSpan.FromTicks(Math.Min(2 * due.Delay.Ticks, SwitchLimits.MaxProbeBackoff.Ticks)));
+            entry.NextProbe = After(ExponentialBackoff.GetNext(due.Delay, SwitchLimits.MaxProbeBackoff));
             return true;
         }
     }

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -122,7 +123,7 @@ internal sealed class FeedbackRetries(ReflectionProgress progress, long nowMs, l
 
     // Further attempts wait ever longer, so that they cannot spend the day.
     private long GetRetryMs(int attempts, TimeSpan maxDelay) =>
-        nowMs + (long)Math.Min(ReflectionLimits.AnswerTimeout.TotalMilliseconds * Math.Pow(2, attempts - 1), maxDelay.TotalMilliseconds);
+        nowMs + (long)ExponentialBackoff.GetDelay(ReflectionLimits.AnswerTimeout, attempts - 1, maxDelay).TotalMilliseconds;
 
     private bool TryShrink(ModelFault fault, ModelRequest request)
     {

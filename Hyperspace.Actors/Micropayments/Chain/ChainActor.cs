@@ -295,8 +295,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             Log.Warning("{0} Pending transactions will be retried.", problem);
         }
 
-        var delay = _polling.PollInterval * Math.Pow(2, Math.Min(failures, 10));
-        Schedule(failed.ChainId, delay < MaxBackoff ? delay : MaxBackoff);
+        Schedule(failed.ChainId, ExponentialBackoff.GetDelay(_polling.PollInterval, Math.Min(failures, 10), MaxBackoff));
     }
 
     private void Schedule(ulong chainId, TimeSpan delay)

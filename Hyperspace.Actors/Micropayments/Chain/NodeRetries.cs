@@ -44,7 +44,7 @@ internal static class NodeRetries
             {
                 last = e;
                 var wait = e is NodeBusyException busy ? busy.RetryAfter : catchUp;
-                catchUp *= 2;
+                catchUp = ExponentialBackoff.GetNext(catchUp, maxWait);
                 throw new ProviderException(new(FaultKind.Busy, 0, e.Message) { RetryAfter = wait });
             }
         }

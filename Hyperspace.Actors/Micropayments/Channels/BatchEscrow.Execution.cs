@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -83,7 +84,7 @@ internal sealed partial class BatchEscrow
                 return false;
             }
 
-            delay = TimeSpan.FromTicks(Math.Min(2 * delay.Ticks, _services.Timeouts.PollInterval.Ticks));
+            delay = ExponentialBackoff.GetNext(delay, _services.Timeouts.PollInterval);
             await Task.Delay(delay, _services.Time).ConfigureAwait(false);
         }
 

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -13,9 +14,6 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
 {
     private const int MaxPayeeTextLength = 500;
-
-    // Keeps the shift in GetBackoff from overflowing.
-    private const int MaxBackoffDoublings = 16;
 
     public PayerMachine(ChannelKey key, PayerContext context)
         : base(new PayerChannelState(key) { Window = context.Options.VoucherWindow }, (state, e) => state.Apply(e))
@@ -132,12 +130,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
     }
 
     /// <summary>Returns the delay after a number of earlier retries.</summary>
-    public TimeSpan GetBackoff(int retries)
-    {
-        var doublings = Math.Min(retries, MaxBackoffDoublings);
-        var ticks = Context.Timeouts.MinBackoff.Ticks << doublings;
-        return TimeSpan.FromTicks(Math.Min(ticks, Context.Timeouts.MaxBackoff.Ticks));
-    }
+    public TimeSpan GetBackoff(int retries) => ExponentialBackoff.GetDelay(Context.Timeouts.MinBackoff, retries, Context.Timeouts.MaxBackoff);
 
     public void Log(string message, bool isWarning = false) => Effects.Enqueue(new PayerEffect.Log(message, isWarning));
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
@@ -138,7 +139,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
     {
         _state = _state.Apply(transfer);
         FaultPoints.Hit(transfer.Status == TokenTransferStatus.Pending ? "wallet.begun" : "wallet.advanced");
-        Self.Tell(new Advance(transfer.Order.Id, PollInterval));
+        Self.Tell(new Advance(transfer.Order.Id));
     }
 
     private void OnAdvance(Advance advance)
@@ -219,15 +220,15 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
             { Status: TokenTransferStatus.Pending } => MaxSubmitBackoff,
             _ => MaxNoticeBackoff,
         };
-        var delay = backoff < max ? backoff : max;
-        Timers.StartSingleTimer(id, new Advance(id, delay * 2), delay);
+        var delay = ExponentialBackoff.GetNext(backoff, max, initial: PollInterval);
+        Timers.StartSingleTimer(id, new Advance(id, delay), delay);
     }
 
     private void RetryAll(TimeSpan delay)
     {
         foreach (var transfer in _state.Unfinished)
         {
-            Timers.StartSingleTimer(transfer.Order.Id, new Advance(transfer.Order.Id, PollInterval), delay);
+            Timers.StartSingleTimer(transfer.Order.Id, new Advance(transfer.Order.Id), delay);
         }
     }
 
@@ -249,7 +250,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
 
     private sealed record QueryFailed(Exception Cause, TransferOrder? Order = null);
 
-    private sealed record Advance(string TransferId, TimeSpan Backoff);
+    private sealed record Advance(string TransferId, TimeSpan Backoff = default);
 
     private sealed record Advanced(Advance Step, TokenTransferStatus From, TokenTransfer Next, Exception? Failure);
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Records;
@@ -93,7 +94,7 @@ internal sealed partial class RecordFeed(
             {
                 retry = Task.Delay(backoff, time, _stopping.Token);
                 _ = retry.ContinueWith(_ => _signal.Writer.TryWrite(true), TaskScheduler.Default);
-                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                backoff = ExponentialBackoff.GetNext(backoff, MaxBackoff);
             }
 
             _isFailing = !isComplete;

@@ -12,8 +12,7 @@ internal sealed class ExchangeBudget(double perDay)
         network.ConnectedPeers.Count < ExchangeLimits.SmallNetworkPeers ? ExchangeLimits.SmallNetworkRequestBytes : ExchangeLimits.RequestBytes;
 
     /// <summary>Returns <see cref="ExchangeLimits.InitialBackoff"/> after a number of doublings, up to a maximum.</summary>
-    public static TimeSpan GetBackoff(int doublings, TimeSpan max) =>
-        TimeSpan.FromSeconds(Math.Min(Math.ScaleB(ExchangeLimits.InitialBackoff.TotalSeconds, doublings), max.TotalSeconds));
+    public static TimeSpan GetBackoff(int doublings, TimeSpan max) => ExponentialBackoff.GetDelay(ExchangeLimits.InitialBackoff, doublings, max);
 
     /// <summary>
     /// Returns whether the budget allows a request. Repeated requests can use only half of the budget, because the other half is reserved for first

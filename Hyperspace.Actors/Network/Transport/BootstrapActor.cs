@@ -303,8 +303,9 @@ internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
     /// <summary>The delay of a check while all bootstrap peers are reachable.</summary>
     public static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
 
-    private const double MaxDelaySeconds = 60;
     private const int MaxFrequentRounds = 20;
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan OutageInterval = TimeSpan.FromMinutes(5);
 
     public static BootstrapBackoff Initial { get; } = new(TimeSpan.Zero, 0);
@@ -321,7 +322,6 @@ internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
             return new BootstrapBackoff(OutageInterval, Failures);
         }
 
-        var seconds = Math.Min(MaxDelaySeconds, Math.Pow(2, Failures));
-        return new BootstrapBackoff(TimeSpan.FromSeconds(seconds), Failures + 1);
+        return new BootstrapBackoff(ExponentialBackoff.GetDelay(InitialDelay, Failures, MaxDelay), Failures + 1);
     }
 }

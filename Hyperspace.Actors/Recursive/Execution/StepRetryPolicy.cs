@@ -6,6 +6,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
@@ -161,14 +162,19 @@ internal static class StepRetryPolicy
 
     /// <summary>Returns the delay before a step's next call: one second after a probe or its first failure, and twice as long after each further one.</summary>
     public static TimeSpan GetRetryDelay(StepState step, StepOutcome last) =>
-        last is StepOutcome.Failed or StepOutcome.Probed ? InitialBackoff * Math.Pow(2, last == StepOutcome.Probed ? 1 : step.Failures) : TimeSpan.Zero;
+        last switch
+        {
+            StepOutcome.Probed => ExponentialBackoff.GetDelay(InitialBackoff, 1),
+            StepOutcome.Failed => ExponentialBackoff.GetDelay(InitialBackoff, step.Failures),
+            _ => TimeSpan.Zero,
+        };
 
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
         outcome is StepOutcome.Fatal or StepOutcome.Denied or StepOutcome.Rejected || failures >= maxTries;
 
     /// <summary>Returns the delay before the next retry: twice the current delay, up to <see cref="MaxBackoff"/>.</summary>
-    public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+    public static TimeSpan GetNextBackoff(TimeSpan backoff) => ExponentialBackoff.GetNext(backoff, MaxBackoff);
 
     /// <summary>Returns whether the timeout of a task left an attempt too little time to judge its worker.</summary>
     public static bool IsCutShort(TimeSpan age, TimeSpan timeout) => age.TotalMinutes < 1 && age < timeout / 2;

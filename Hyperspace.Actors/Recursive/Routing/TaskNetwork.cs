@@ -149,7 +149,7 @@ internal sealed class TaskNetwork(
     private async Task DeliverAsync(PeerId worker, TaskCancel cancel, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        for (var wait = InitialCancelBackoff; time.GetElapsedTime(started) < CancelRetention; wait = wait * 2 < MaxCancelBackoff ? wait * 2 : MaxCancelBackoff)
+        for (var wait = InitialCancelBackoff; time.GetElapsedTime(started) < CancelRetention; wait = ExponentialBackoff.GetNext(wait, MaxCancelBackoff))
         {
             if (await SendAsync(worker, RpcMethods.TaskCancel, cancel).ConfigureAwait(false))
             {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.Engine;
 
@@ -15,8 +16,8 @@ internal sealed record StoppedByJournal(IActorRef Actor, object Reply);
 /// </summary>
 internal sealed class JournalFailureActor : HandlerActor, IWithTimers
 {
-    private const int MaxDoublings = 6;
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(64);
 
     // The backoff resets after this long without a failure. The value must exceed the maximum backoff.
     private static readonly TimeSpan BackoffResetTimeout = TimeSpan.FromMinutes(2);
@@ -49,7 +50,7 @@ internal sealed class JournalFailureActor : HandlerActor, IWithTimers
         _stopped[path] = (stopped.Reply, failures);
         if (FindRegion(path) is { } region)
         {
-            Timers.StartSingleTimer(path, new RestartEntity(region, path), InitialBackoff * Math.Pow(2, Math.Min(failures, MaxDoublings)));
+            Timers.StartSingleTimer(path, new RestartEntity(region, path), ExponentialBackoff.GetDelay(InitialBackoff, failures, MaxBackoff));
         }
         else
         {

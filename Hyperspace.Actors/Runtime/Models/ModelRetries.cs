@@ -1,3 +1,4 @@
+using Hyperspace.Libp2p;
 using Polly;
 using Polly.Timeout;
 
@@ -50,9 +51,6 @@ internal sealed class ModelRetries(TimeSpan timeout, TimeSpan maxWait, TimeProvi
             && time.GetElapsedTime(started) + GetDelay(fault, attempt) < maxWait;
     }
 
-    private static TimeSpan GetDelay(ProviderFault fault, int attempt)
-    {
-        var backoff = TimeSpan.FromSeconds(Math.Min(InitialBackoff.TotalSeconds * Math.Pow(2, attempt), MaxBackoff.TotalSeconds));
-        return fault.RetryAfter > TimeSpan.Zero ? fault.RetryAfter.Value : backoff;
-    }
+    private static TimeSpan GetDelay(ProviderFault fault, int attempt) =>
+        fault.RetryAfter > TimeSpan.Zero ? fault.RetryAfter.Value : ExponentialBackoff.GetDelay(InitialBackoff, attempt, MaxBackoff);
 }

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.RateLimits;
 
@@ -89,7 +90,7 @@ internal sealed class RateLimitLine : IDisposable
             var now = _time.GetUtcNow();
             if (now >= _pausedUntil)
             {
-                _backoff = TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, InitialBackoff.Ticks, MaxBackoff.Ticks));
+                _backoff = ExponentialBackoff.GetNext(_backoff, MaxBackoff, InitialBackoff);
                 _yield = _answers > 0 ? YieldFraction : 0;
             }
 

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Runtime.Search;
@@ -503,7 +504,7 @@ public sealed class VectorStore : IDisposable
             if (hasFailed)
             {
                 _retryAt = now + _backoff;
-                _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
+                _backoff = ExponentialBackoff.GetNext(_backoff, MaxBackoff);
             }
 
             if (!_isDisposed && (hasFailed ? _retryAt : _queue.NextDueTime) - now is { Ticks: > 0 } delay)

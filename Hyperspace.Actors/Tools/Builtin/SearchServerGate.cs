@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.RateLimits;
+using Hyperspace.Libp2p;
 using Polly;
 
 namespace Hyperspace.Actors.Tools.Builtin;
@@ -112,7 +113,7 @@ internal sealed class SearchServerGate(int maxConcurrent, TimeProvider time) : I
             var now = time.GetUtcNow();
             if (_retryAt <= now)
             {
-                _backoff = read.IsLimited ? TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, InitialBackoff.Ticks, MaxBackoff.Ticks)) : TimeSpan.Zero;
+                _backoff = read.IsLimited ? ExponentialBackoff.GetNext(_backoff, MaxBackoff, InitialBackoff) : TimeSpan.Zero;
             }
 
             if (!read.IsLimited)

@@ -33,6 +33,7 @@ internal sealed class McpServer(
     BeginWork? beginWork
 ) : IAsyncDisposable
 {
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
@@ -429,7 +430,7 @@ internal sealed class McpServer(
             _lastError = Redact(hasTimedOut ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message);
             _hasFailedByLimit = false;
             _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);
-            _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, _failures)));
+            _retryAt = time.GetUtcNow() + ExponentialBackoff.GetDelay(InitialBackoff, _failures, MaxBackoff);
             _failures++;
         }
 

@@ -108,7 +108,7 @@ internal sealed class McpToolCache(Func<CancellationToken, Task<McpToolList>> fe
                 var since = time.GetTimestamp();
                 await _changes.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
                 var wasQuiet = time.GetElapsedTime(since) > delay;
-                delay = wasQuiet ? MinRefreshDelay : TimeSpan.FromTicks(Math.Min(2 * delay.Ticks, MaxRefreshDelay.Ticks));
+                delay = wasQuiet ? MinRefreshDelay : ExponentialBackoff.GetNext(delay, MaxRefreshDelay);
             }
         }
         catch (Exception e) when (cancellationToken.IsCancellationRequested && (e is OperationCanceledException || McpServerPool.IsServerFailure(e)))

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Libp2p;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 
@@ -41,7 +42,7 @@ internal sealed class McpToolSubscription(McpToolCache tools, TimeProvider time)
                 return;
             }
 
-            backoff = time.GetElapsedTime(since) > backoff ? InitialBackoff : TimeSpan.FromTicks(Math.Min(2 * backoff.Ticks, MaxBackoff.Ticks));
+            backoff = time.GetElapsedTime(since) > backoff ? InitialBackoff : ExponentialBackoff.GetNext(backoff, MaxBackoff);
             await Task.Delay(backoff, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -95,7 +95,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         Receive<JoinsRetried>(retried =>
         {
             _isJoining = false;
-            ScheduleJoins(retried.Delay * 2 < CircleLimits.MaxJoinDelay ? retried.Delay * 2 : CircleLimits.MaxJoinDelay);
+            ScheduleJoins(ExponentialBackoff.GetNext(retried.Delay, CircleLimits.MaxJoinDelay));
         });
     }
 
@@ -417,7 +417,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
         else if (completed.Error is null)
         {
-            state.Backoff = InitialBackoff;
+            state.Backoff = TimeSpan.Zero;
             if (_unnotified.Remove(completed.Link))
             {
                 OnDirectoryChanged();
@@ -434,9 +434,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     {
         state.RetriesSoon = ReachablePeers.Contains(link.Peer);
         var max = state.RetriesSoon ? MaxBackoff : CircleLimits.MaxRedialDelay;
-        var delay = state.Backoff < max ? state.Backoff : max;
-        Timers.StartSingleTimer(link, new RetryDue(link), delay);
-        state.Backoff = delay * 2;
+        state.Backoff = ExponentialBackoff.GetNext(state.Backoff, max, InitialBackoff);
+        Timers.StartSingleTimer(link, new RetryDue(link), state.Backoff);
     }
 
     private void PublishProfile()
@@ -514,7 +513,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         public SyncScope Needed { get; set; }
 
-        public TimeSpan Backoff { get; set; } = InitialBackoff;
+        public TimeSpan Backoff { get; set; }
     }
 
     private sealed record DirectoryChanged;
