@@ -20,7 +20,8 @@ internal sealed class NoteRecovery(MemoryServices services, IActorRef actor, boo
     // A slow stranger must not hold up the repair of replicas.
     private static readonly TimeSpan MaxCatchUpWait = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<PeerId, Task> _catchUps = [];
+    // Many strangers come and go over the years. Asking a peer again costs only a request.
+    private readonly BoundedDictionary<PeerId, Task> _catchUps = new(MaxCatchUps);
 
     /// <summary>Retrieves this peer's own records from its neighbors, the peers that are closest to its key, and the ring that it last published.</summary>
     public async Task<IReadOnlyList<MemoryRecord>> FetchAuthoredRecordsAsync()
@@ -50,12 +51,6 @@ internal sealed class NoteRecovery(MemoryServices services, IActorRef actor, boo
             var due = peers.Distinct().Where(peer => services.Ring.IsUsable(peer) && (hadRecordsAtStart || services.IsTrusted(peer))).ToList();
             foreach (var peer in due.Where(peer => _catchUps.GetValueOrDefault(peer) is null or { IsCompleted: true, IsCompletedSuccessfully: false }))
             {
-                // Many strangers come and go over the years. Asking a peer again costs only a request.
-                if (_catchUps.Count >= MaxCatchUps)
-                {
-                    _catchUps.Clear();
-                }
-
                 _catchUps[peer] = Task.Run(() => CatchUpAsync(peer));
                 _catchUps[peer].LogFailure(services.Log, "fetch a replica's notes");
             }

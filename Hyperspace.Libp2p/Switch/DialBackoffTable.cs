@@ -9,7 +9,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
 {
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(PeerId Peer, Multiaddr Address), Entry> _index = [];
+    private readonly BoundedDictionary<(PeerId Peer, Multiaddr Address), Entry> _index = new(maxEntries);
 
     public int Count
     {
@@ -42,13 +42,8 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            _index.Remove((peer, address), out var last);
-            var failures = (last?.Failures ?? 0) + 1;
-            _index.Add((peer, address), new Entry(failures, time.GetTimestamp(), ComputeDelay(failures, random())));
-            if (_index.Count > maxEntries)
-            {
-                _index.RemoveAt(0);
-            }
+            var failures = (_index.GetValueOrDefault((peer, address))?.Failures ?? 0) + 1;
+            _index.SetNewest((peer, address), new Entry(failures, time.GetTimestamp(), ComputeDelay(failures, random())));
         }
     }
 

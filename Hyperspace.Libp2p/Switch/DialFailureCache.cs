@@ -8,19 +8,14 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed class DialFailureCache(int max, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<Multiaddr, DialFailure> _last = [];
+    private readonly BoundedDictionary<Multiaddr, DialFailure> _last = new(max);
 
     /// <summary>Records a failed dial.</summary>
     public void RecordFailure(Multiaddr address, IOException failure)
     {
         lock (_gate)
         {
-            _last.Remove(address);
-            _last.Add(address, DialFailure.FromException(failure, time.GetUtcNow()));
-            if (_last.Count > max)
-            {
-                _last.RemoveAt(0);
-            }
+            _last.SetNewest(address, DialFailure.FromException(failure, time.GetUtcNow()));
         }
     }
 

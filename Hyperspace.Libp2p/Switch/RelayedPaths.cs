@@ -20,7 +20,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(PeerId Peer, PeerId? Relay), long> _limitedRelays = [];
+    private readonly BoundedDictionary<(PeerId Peer, PeerId? Relay), long> _limitedRelays = new(options.MaxConnections);
 
     /// <summary>Starts a new connection's chain of circuits, if it has one.</summary>
     public void Start(PeerConnection connection, UpgradedConnection circuit)
@@ -243,10 +243,6 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         lock (_gate)
         {
             _limitedRelays[(circuit.RemotePeer, relay)] = options.TimeProvider.GetTimestamp();
-            if (_limitedRelays.Count > options.MaxConnections)
-            {
-                _limitedRelays.RemoveAt(0);
-            }
         }
     }
 }

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Inference.Buying;
 
@@ -17,8 +18,8 @@ internal sealed class ModelRouter(Func<string, double> getReputation)
     private const int MinMeasuredTokens = 8;
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(string Seller, string Model), SellerStatistics> _statistics = [];
-    private readonly OrderedDictionary<(string Model, int PrefixHash), (string Seller, string Model)> _conversations = [];
+    private readonly BoundedDictionary<(string Seller, string Model), SellerStatistics> _statistics = new(ModelRequestLimits.MaxRouterEntries);
+    private readonly BoundedDictionary<(string Model, int PrefixHash), (string Seller, string Model)> _conversations = new(ModelRequestLimits.MaxRouterEntries);
     private readonly Dictionary<string, int> _inFlight = [];
 
     /// <summary>
@@ -87,7 +88,7 @@ internal sealed class ModelRouter(Func<string, double> getReputation)
         {
             lock (_gate)
             {
-                Remember(_conversations, (job.Model, chat.Request.PrefixHash), seller.Key);
+                _conversations.SetNewest((job.Model, chat.Request.PrefixHash), seller.Key);
             }
         }
     }
@@ -112,22 +113,11 @@ internal sealed class ModelRouter(Func<string, double> getReputation)
 
     private static double Average(double? old, double value) => old is { } average ? average + (NewMeasurementWeight * (value - average)) : value;
 
-    private static void Remember<TKey, TValue>(OrderedDictionary<TKey, TValue> recent, TKey key, TValue value)
-        where TKey : notnull
-    {
-        recent.Remove(key);
-        recent.Add(key, value);
-        if (recent.Count > ModelRequestLimits.MaxRouterEntries)
-        {
-            recent.RemoveAt(0);
-        }
-    }
-
     private void Update(ModelSeller seller, Func<SellerStatistics, SellerStatistics> change)
     {
         lock (_gate)
         {
-            Remember(_statistics, seller.Key, change(_statistics.GetValueOrDefault(seller.Key) ?? new SellerStatistics(null, null)));
+            _statistics.SetNewest(seller.Key, change(_statistics.GetValueOrDefault(seller.Key) ?? new SellerStatistics(null, null)));
         }
     }
 

@@ -1,10 +1,12 @@
+using Hyperspace.Libp2p;
+
 namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>Holds the state of the recently active contexts in memory. This type is thread-safe.</summary>
 internal sealed class HookSessionCache(TimeProvider time)
 {
     // The least recently changed context comes first.
-    private readonly OrderedDictionary<string, (HookSession Session, DateTimeOffset ChangedAt)> _sessions = [];
+    private readonly BoundedDictionary<string, (HookSession Session, DateTimeOffset ChangedAt)> _sessions = new(HookLimits.MaxSessions);
     private readonly Lock _gate = new();
 
     /// <summary>Returns a context's state, or null if the context is unknown or has been idle for too long.</summary>
@@ -36,13 +38,7 @@ internal sealed class HookSessionCache(TimeProvider time)
         lock (_gate)
         {
             var next = transition(Find(id) ?? new HookSession());
-            _sessions.Remove(id);
-            _sessions.Add(id, (next with { Observations = [] }, time.GetUtcNow()));
-            if (_sessions.Count > HookLimits.MaxSessions)
-            {
-                _sessions.RemoveAt(0);
-            }
-
+            _sessions.SetNewest(id, (next with { Observations = [] }, time.GetUtcNow()));
             return next;
         }
     }

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Sharing;
 
@@ -18,7 +19,7 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
     private const int FileOverheadBytes = 128 * 1024;
     private const int MaxCounters = 4096;
     private const string IsCached = "audience IS NULL";
-    private readonly Dictionary<string, double> _addedShares = [];
+    private readonly BoundedDictionary<string, double> _addedShares = new(MaxCounters);
 
     /// <summary>Evicts cached runs after one was added.</summary>
     public void Evict(SqliteStatements file, string taskType, int size, bool isStranger, Action<string> delete)
@@ -93,11 +94,6 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
 
     private bool TryBeginCheck(string limit, double addedShare)
     {
-        if (_addedShares.Count >= MaxCounters)
-        {
-            _addedShares.Clear();
-        }
-
         var share = _addedShares.GetValueOrDefault(limit, 1) + addedShare;
         var isDue = share >= 1.0 / 16;
         _addedShares[limit] = isDue ? 0 : share;

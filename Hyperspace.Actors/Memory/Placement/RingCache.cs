@@ -24,7 +24,7 @@ internal sealed class RingCache(IIndex index, TimeProvider time, TimeSpan maxAge
     private const int MaxBytesPerKey = 4096;
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<PeerId, AuthorRing> _rings = [];
+    private readonly BoundedDictionary<PeerId, AuthorRing> _rings = new(MemoryLimits.MaxCachedRings);
 
     /// <summary>Stores the ring in a verified envelope, unless a newer one is known. Other envelopes are ignored.</summary>
     public void Add(SignedEnvelope record)
@@ -41,12 +41,7 @@ internal sealed class RingCache(IIndex index, TimeProvider time, TimeSpan maxAge
                 return;
             }
 
-            _rings.Remove(record.Author);
-            _rings.Add(record.Author, new AuthorRing(record.Author, new PlacementRing(members), record.Time, time.GetUtcNow()));
-            if (_rings.Count > MemoryLimits.MaxCachedRings)
-            {
-                _rings.RemoveAt(0);
-            }
+            _rings.SetNewest(record.Author, new AuthorRing(record.Author, new PlacementRing(members), record.Time, time.GetUtcNow()));
         }
     }
 

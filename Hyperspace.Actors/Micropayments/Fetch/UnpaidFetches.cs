@@ -1,6 +1,7 @@
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -10,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// </summary>
 internal sealed class UnpaidFetches
 {
-    private readonly OrderedDictionary<SessionId, FetchCommands.Fetch> _last = [];
-    private readonly OrderedDictionary<(SessionId, string), FetchCommands.Fetch> _settled = [];
+    private readonly BoundedDictionary<SessionId, FetchCommands.Fetch> _last = new(FetchLimits.MaxUnpaidSessions);
+    private readonly BoundedDictionary<(SessionId, string), FetchCommands.Fetch> _settled = new(FetchLimits.MaxUnpaidSessions);
 
     /// <summary>Records the result of a fetch.</summary>
     /// <param name="fetch">The fetch command.</param>
@@ -27,12 +28,7 @@ internal sealed class UnpaidFetches
 
         if (isOwed && isPaymentRequested)
         {
-            _last.Remove(fetch.SessionId);
-            _last.Add(fetch.SessionId, fetch);
-            if (_last.Count > FetchLimits.MaxUnpaidSessions)
-            {
-                _last.RemoveAt(0);
-            }
+            _last.SetNewest(fetch.SessionId, fetch);
         }
     }
 
@@ -51,12 +47,7 @@ internal sealed class UnpaidFetches
             return new Refusal(ErrorCodes.NotFound, $"Session '{session}' has no unpaid request.");
         }
 
-        _settled.Add((session, key), fetch);
-        if (_settled.Count > FetchLimits.MaxUnpaidSessions)
-        {
-            _settled.RemoveAt(0);
-        }
-
+        _settled[(session, key)] = fetch;
         return fetch;
     }
 }

@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p;
+
 namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
@@ -10,7 +12,7 @@ internal sealed class ObservedCalls
     private const int MaxCallsPerTool = 256;
 
     // Each call has the ID of the run that claimed it, or null.
-    private readonly OrderedDictionary<(string Tenant, string Tool), List<string?>> _calls = [];
+    private readonly BoundedDictionary<(string Tenant, string Tool), List<string?>> _calls = new(MaxTools);
 
     /// <summary>Adds a call that a tool has served or failed.</summary>
     public void Add(string tenant, string tool)
@@ -23,11 +25,6 @@ internal sealed class ObservedCalls
             if (calls.Count > MaxCallsPerTool)
             {
                 calls.RemoveAt(0);
-            }
-
-            if (_calls.Count > MaxTools)
-            {
-                _calls.RemoveAt(0);
             }
         }
     }

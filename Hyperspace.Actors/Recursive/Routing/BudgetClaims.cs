@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive.Routing;
 
@@ -14,18 +15,13 @@ namespace Hyperspace.Actors.Recursive.Routing;
 internal sealed class BudgetClaims
 {
     private readonly Dictionary<TaskId, Report> _tasks = [];
-    private readonly Dictionary<string, ulong> _latestPrices = [];
+    private readonly BoundedDictionary<string, ulong> _latestPrices = new(QueueLimits.MaxRememberedTargets);
 
     public void Apply(Report report)
     {
-        if (_latestPrices.Count >= QueueLimits.MaxRememberedTargets)
-        {
-            _latestPrices.Clear();
-        }
-
         if (report.Started is { PriceMicro: { } price } step)
         {
-            _latestPrices[step.Step.Work] = price;
+            _latestPrices.SetNewest(step.Step.Work, price);
         }
 
         _tasks.Remove(report.Task.Id);

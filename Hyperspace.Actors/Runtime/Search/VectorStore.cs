@@ -49,8 +49,8 @@ public sealed class VectorStore : IDisposable
     private readonly Dictionary<VectorKind, Dictionary<string, VectorItem>> _items = Enum.GetValues<VectorKind>()
         .ToDictionary(k => k, _ => new Dictionary<string, VectorItem>());
     private readonly EmbeddingQueue _queue = new();
-    private readonly OrderedDictionary<string, Task<float[][]?>> _queries = [];
-    private readonly OrderedDictionary<string, QuantizedVectors> _retainedByDigest = [];
+    private readonly BoundedDictionary<string, Task<float[][]?>> _queries = new(MaxCachedQueries);
+    private readonly BoundedDictionary<string, QuantizedVectors> _retainedByDigest = new(MaxRetainedItems);
 
     // Writes are queued under the lock, so that an erasure cannot overtake its row.
     private readonly VectorFile _file;
@@ -159,11 +159,6 @@ public sealed class VectorStore : IDisposable
             if (_items[VectorKind.Note].GetValueOrDefault(id) is { Supplier: null, Vectors.Width: > 0 } item)
             {
                 _retainedByDigest[Convert.ToBase64String(item.Digest)] = item.Vectors;
-            }
-
-            if (_retainedByDigest.Count > MaxRetainedItems)
-            {
-                _retainedByDigest.RemoveAt(0);
             }
         }
     }
@@ -367,20 +362,14 @@ public sealed class VectorStore : IDisposable
 
     private Task<float[][]?> EmbedQueryAsync(string query, ProjectScope scope)
     {
-        // Removing and adding the query makes it the newest entry.
-        _queries.Remove(query, out var vectors);
+        var vectors = _queries.GetValueOrDefault(query);
         if (vectors is null or { IsCompletedSuccessfully: true, Result: null })
         {
             vectors = Task.Run(() => TryUseModelAsync(() => Model.EmbedAsync([Redact(query)], Audience.Public, scope)));
         }
 
-        _queries[query] = vectors;
+        _queries.SetNewest(query, vectors);
         StayActive();
-        if (_queries.Count > MaxCachedQueries)
-        {
-            _queries.RemoveAt(0);
-        }
-
         return vectors;
     }
 

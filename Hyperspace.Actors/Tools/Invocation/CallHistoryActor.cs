@@ -11,6 +11,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Invocation;
@@ -26,7 +27,7 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<(bool, CallServed)> _pending = [];
     private readonly List<(bool, CallServed)> _unwritten = [];
-    private readonly HashSet<(string Tool, PayerId? Caller)> _failed = [];
+    private readonly BoundedDictionary<(string Tool, PayerId? Caller), bool> _failed = new(ToolLimits.MaxLoggedCalls);
     private readonly CallHistoryStore _store;
     private string? _problem;
 
@@ -115,12 +116,7 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
             return _failed.Remove((call.Tool, call.Caller));
         }
 
-        if (_failed.Count >= ToolLimits.MaxLoggedCalls)
-        {
-            _failed.Clear();
-        }
-
-        _failed.Add((call.Tool, call.Caller));
+        _failed[(call.Tool, call.Caller)] = true;
         return false;
     }
 

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.State;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
@@ -13,10 +14,10 @@ internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter lo
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<SessionId, long> _canceledAt = [];
+    private readonly BoundedDictionary<SessionId, long> _canceledAt = new(MaxRemembered);
 
     // A stranger can make up any number of these, so they must not displace the others.
-    private readonly OrderedDictionary<SessionId, long> _unstoredCanceledAt = [];
+    private readonly BoundedDictionary<SessionId, long> _unstoredCanceledAt = new(MaxRemembered);
     private readonly Dictionary<CancellationTokenSource, SessionId> _requests = [];
 
     /// <summary>Records a cancellation, and stops the requests of the session and of its accounts.</summary>
@@ -28,11 +29,6 @@ internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter lo
         {
             var canceledAt = isStored ? _canceledAt : _unstoredCanceledAt;
             canceledAt[session] = time.GetTimestamp();
-            if (canceledAt.Count > MaxRemembered)
-            {
-                canceledAt.RemoveAt(0);
-            }
-
             foreach (var request in _requests.Where(request => request.Value.IsPartOf(session)))
             {
                 request.Key.CancelAsync().LogFailure(log, "cancel a model request");

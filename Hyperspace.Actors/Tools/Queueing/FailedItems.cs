@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p;
+
 namespace Hyperspace.Actors.Tools.Queueing;
 
 /// <summary>
@@ -6,7 +8,7 @@ namespace Hyperspace.Actors.Tools.Queueing;
 /// </summary>
 internal sealed class FailedItems
 {
-    private readonly OrderedDictionary<object, TimeSpan?> _retriedAt = [];
+    private readonly BoundedDictionary<object, TimeSpan?> _retriedAt = new(QueueLimits.MaxRememberedItems);
 
     /// <summary>Returns the time at which a new step began to retry the work's item, or null if the item has not failed in an earlier step.</summary>
     public TimeSpan? GetRetriedAt(QueuedWork work) => work.Item is { } item ? _retriedAt.GetValueOrDefault(item) : null;
@@ -23,9 +25,9 @@ internal sealed class FailedItems
     /// <summary>Records that work has run, and failed for good.</summary>
     public void Add(QueuedWork work)
     {
-        if (work.Item is { } item && _retriedAt.TryAdd(item, null) && _retriedAt.Count > QueueLimits.MaxRememberedItems)
+        if (work.Item is { } item)
         {
-            _retriedAt.RemoveAt(0);
+            _retriedAt.TryAdd(item, null);
         }
     }
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
@@ -15,7 +16,7 @@ internal sealed class SchemaCache
     private const int Capacity = 1024;
     private static readonly ConditionalWeakTable<string, string> Hashes = [];
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, JsonSchema?> _compiled = new(StringComparer.Ordinal);
+    private readonly BoundedDictionary<string, JsonSchema?> _compiled = new(Capacity);
 
     /// <summary>
     /// Validates that <paramref name="parameters"/> is a JSON object that matches <paramref name="schema"/>. An empty schema accepts any object. Returns a
@@ -98,11 +99,6 @@ internal sealed class SchemaCache
         JsonSchema.TryCompile(schema, out var compiled, out _);
         lock (_gate)
         {
-            if (_compiled.Count >= Capacity)
-            {
-                _compiled.Clear();
-            }
-
             _compiled[key] = compiled;
         }
 

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Api.Methods;
 
@@ -17,7 +18,7 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
     private static readonly TimeSpan ExpiryNotice = TimeSpan.FromDays(14);
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(LocalReader Reader, string? Folder), Use> _agents = [];
+    private readonly BoundedDictionary<(LocalReader Reader, string? Folder), Use> _agents = new(MaxAgents);
 
     /// <summary>Returns the warnings about the current caller's audience and token.</summary>
     public string[] GetWarnings() => [.. new[] { Observe(directory.GetRequestScope()), DescribeTokenExpiry() }.OfType<string>()];
@@ -78,11 +79,6 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
             if (current is not null)
             {
                 _agents[key] = current;
-            }
-
-            if (_agents.Count > MaxAgents)
-            {
-                _agents.RemoveAt(0);
             }
 
             return earlier;

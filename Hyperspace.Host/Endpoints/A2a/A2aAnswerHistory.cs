@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
@@ -12,7 +13,7 @@ internal sealed class A2aAnswerHistory
     private const int MaxAnswers = 1000;
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<string, int> _questionsVersions = [];
+    private readonly BoundedDictionary<string, int> _questionsVersions = new(MaxAnswers);
 
     /// <summary>
     /// Returns whether the message was already sent for an earlier question of the task. Otherwise, records the message if the task requires input.
@@ -35,11 +36,7 @@ internal sealed class A2aAnswerHistory
 
             if (task.Status == WorkStatus.InputRequired)
             {
-                _questionsVersions.Add(key, task.QuestionsVersion);
-                if (_questionsVersions.Count > MaxAnswers)
-                {
-                    _questionsVersions.RemoveAt(0);
-                }
+                _questionsVersions[key] = task.QuestionsVersion;
             }
 
             return false;

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using ModelContextProtocol.Authentication;
 
 namespace Hyperspace.Actors.Tools.Mcp.OAuth;
@@ -21,7 +22,7 @@ internal sealed class McpLoginStore
     private readonly Action<string> _warn;
 
     // The challenges since each server's last login, oldest first. After a restart, the next rejected call supplies them again.
-    private readonly OrderedDictionary<string, McpChallenge> _challenges = [];
+    private readonly BoundedDictionary<string, McpChallenge> _challenges = new(ToolLimits.MaxMcpLogins);
 
     /// <summary>Loads the logins.</summary>
     /// <param name="dataDirectory">The peer's data directory.</param>
@@ -60,14 +61,9 @@ internal sealed class McpLoginStore
         lock (_gate)
         {
             var resource = GetResource(server);
-            _challenges.Remove(resource, out var earlier);
-            if (_challenges.Count >= ToolLimits.MaxMcpLogins)
-            {
-                _challenges.RemoveAt(0);
-            }
-
+            var earlier = _challenges.GetValueOrDefault(resource);
             var scopes = McpChallenge.ParseScopes([.. earlier?.Scopes ?? [], .. challenge.Scopes]);
-            _challenges[resource] = new McpChallenge(scopes, challenge.ResourceMetadata ?? earlier?.ResourceMetadata);
+            _challenges.SetNewest(resource, new McpChallenge(scopes, challenge.ResourceMetadata ?? earlier?.ResourceMetadata));
         }
     }
 
