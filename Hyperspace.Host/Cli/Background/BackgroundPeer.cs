@@ -200,7 +200,7 @@ internal static partial class BackgroundPeer
             catch (Exception e) when (e is CommandException or IOException)
             {
                 // The cause may pass, such as a full disk or another agent's restart of the same peer.
-                timer.Period = timer.Period * 2 < MaxRestartInterval ? timer.Period * 2 : MaxRestartInterval;
+                timer.Period = ExponentialBackoff.GetNext(timer.Period, MaxRestartInterval);
                 await Terminal.Error.WriteLineAsync($"Cannot restart the peer yet. {e.Message}");
             }
         }

@@ -170,13 +170,13 @@ class ModelChoice(TypedDict, total=False):
     """The time limit of one request, in milliseconds."""
 
 
-class RunStep(TypedDict, total=False):
-    """A step of a run to record. Either name or tool is required."""
-
+class _RunStepRequired(TypedDict):
     name: str
-    """The tool ID, or a name for the action."""
-    tool: str
-    """An alias for the name field."""
+
+
+class RunStep(_RunStepRequired, total=False):
+    """A step of a run to record."""
+
     kind: str
     """The kind of step: "tool" for a tool call, or any other label."""
     thought: str
@@ -185,8 +185,6 @@ class RunStep(TypedDict, total=False):
     """The input of the step."""
     output: Any
     """The output of the step."""
-    observation: Any
-    """An alias for the output field."""
     cost: Amount
     """The cost of the step."""
     currency: str
@@ -678,8 +676,7 @@ class Channel(Record):
     call_refunds: float
     """The total amount refunded for failed calls."""
     settled: Optional[float]
-    """The amount that the escrow has released to the payee, or null if it is not known yet. If on_chain is false, no money has moved,
-    and this field only repeats on_credit for compatibility."""
+    """The amount that the escrow has released to the payee, or null if it is not known yet or the channel is on credit."""
     refunded: Optional[float]
     """The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer."""
     signed: Optional[float]

@@ -2491,12 +2491,10 @@ export interface ModelChoice {
   timeoutMs?: number | null | undefined
 }
 
-/** A step of a run to record. Either name or tool is required. */
+/** A step of a run to record. */
 export interface RunStep {
   /** The tool ID, or a name for the action. */
-  name?: string | null | undefined
-  /** An alias for the name field. */
-  tool?: string | null | undefined
+  name: string
   /** The kind of step: "tool" for a tool call, or any other label. Default: "tool". */
   kind?: string | null | undefined
   /** The agent's reasoning for the step. */
@@ -2505,8 +2503,6 @@ export interface RunStep {
   input?: unknown
   /** The output of the step. */
   output?: unknown
-  /** An alias for the output field. */
-  observation?: unknown
   /** The cost of the step. Default: 0. */
   cost?: number | string | null | undefined
   /** The currency of the cost. Default: "USDC". */
@@ -2949,7 +2945,7 @@ export interface Channel {
   chainId: number
   /** The total amount refunded for failed calls. */
   callRefunds: number
-  /** The amount that the escrow has released to the payee, or null if it is not known yet. If onChain is false, no money has moved, and this field only repeats onCredit for compatibility. */
+  /** The amount that the escrow has released to the payee, or null if it is not known yet or the channel is on credit. */
   settled: number | null
   /** The unspent part of the deposit, or null until the channel is closed. An escrow returns it to the payer. */
   refunded: number | null
