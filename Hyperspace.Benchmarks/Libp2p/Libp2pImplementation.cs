@@ -5,7 +5,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>Hyperspace.Benchmarks/Net/README.md</c>.</summary>
+/// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>Net/README.md</c>.</summary>
 /// <param name="Name">The name shown in the report.</param>
 /// <param name="StartOneAsync">Starts a peer on loopback.</param>
 internal sealed record Libp2pImplementation(string Name, Func<Task<JsonLinesPeer>> StartOneAsync)

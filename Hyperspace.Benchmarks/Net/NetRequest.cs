@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Benchmarks.Net;
 
 /// <summary>
-/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>Hyperspace.Benchmarks/Net/README.md</c>
+/// A command read from standard input. This one record has the fields of every command, and each command uses only some of them. <c>README.md</c>
 /// lists the commands.
 /// </summary>
 internal sealed record NetRequest

@@ -58,7 +58,7 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 /// <param name="Limit">The maximum amount, in USDC, that the token can spend in total. Null for a scope that cannot spend.</param>
 /// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
 /// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
-/// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>
+/// <param name="ExpiresAt">The expiry time, or null if the token never expires.</param>
 /// <param name="TaskTypes">The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs.</param>
 /// <param name="Tools">The tools that were named for the token, or null.</param>
 /// <param name="Warnings">After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null.</param>

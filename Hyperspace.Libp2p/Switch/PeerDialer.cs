@@ -196,9 +196,7 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
     /// <exception cref="IOException">DNS failed.</exception>
     public async Task<IReadOnlyList<Multiaddr>> ResolveUntrustedAsync(Multiaddr address, CancellationToken cancellationToken) =>
         DnsAddr.Is(address)
-            ? await DnsAddr
-                .ResolveAsync(address, LookUpTxt, a => host.FindDialTransport(a) is not null, cancellationToken)
-                .ConfigureAwait(false)
+            ? await DnsAddr.ResolveAsync(address, LookUpTxt, a => host.FindDialTransport(a) is not null, cancellationToken).ConfigureAwait(false)
             : [address];
 
     /// <summary>

@@ -15,9 +15,8 @@ public class GuideLengthTests
 
     [Fact]
     public void Pages_name_no_commit() =>
-        Assert.All(
-            Directory.EnumerateFiles(Repository.PathOf("docs"), "*.md", SearchOption.AllDirectories).Append(Repository.PathOf("README.md")),
-            page => Assert.DoesNotMatch(@"(?i)commit\W+[0-9a-f]{7,}\b", File.ReadAllText(page))
+        Assert.All(Directory.EnumerateFiles(Repository.PathOf("docs"), "*.md", SearchOption.AllDirectories).Append(Repository.PathOf("README.md")), page =>
+            Assert.DoesNotMatch(@"(?i)commit\W+[0-9a-f]{7,}\b", File.ReadAllText(page))
         );
 
     private static IEnumerable<string> GetGuides() =>

@@ -93,7 +93,7 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>Whether the token's scope allows payments.</summary>
     public bool CanSpend => Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Models or TokenScope.Remote;
 
-    /// <summary>The expiry time, or null for an inference key of an earlier version.</summary>
+    /// <summary>The expiry time, or null if the token never expires.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>The cost of the finished requests, and the reservations of requests that a crash interrupted.</summary>

@@ -103,8 +103,5 @@ public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner
     }
 
     private static IEnumerable<JsonElement> AbiOf(string contract) =>
-        JsonSerializer
-            .Deserialize<JsonElement>(File.ReadAllBytes(Contracts.PathOf(contract)))
-            .GetProperty("abi")
-            .EnumerateArray();
+        JsonSerializer.Deserialize<JsonElement>(File.ReadAllBytes(Contracts.PathOf(contract))).GetProperty("abi").EnumerateArray();
 }

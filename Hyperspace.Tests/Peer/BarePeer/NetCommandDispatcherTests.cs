@@ -13,7 +13,7 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var starting = (NetProcess.StartAsync(), NetProcess.StartAsync("--seed", "0", "--json"));
+        var starting = (NetProcess.StartAsync(), NetProcess.StartAsync("--seed", "0"));
         (_one, _two) = (await starting.Item1, await starting.Item2);
         var dialed = await _one.CallAsync("dial", new { ma = $"{_two.Addresses[0]}" });
         Assert.Equal($"{_two.PeerId}", dialed.GetProperty("peer").GetString());

@@ -3096,7 +3096,7 @@ class TokenInfo(Record):
     reserved: float
     """The amount, in USDC, that is reserved for requests in flight."""
     expires_at: Optional[str]
-    """The expiry time, or null for an inference key of an earlier version."""
+    """The expiry time, or null if the token never expires."""
     task_types: Optional[List[str]]
     """The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs."""
     tools: Optional[List[str]]

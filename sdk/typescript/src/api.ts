@@ -5187,7 +5187,7 @@ export interface TokenInfo {
   spent: number
   /** The amount, in USDC, that is reserved for requests in flight. */
   reserved: number
-  /** The expiry time, or null for an inference key of an earlier version. */
+  /** The expiry time, or null if the token never expires. */
   expiresAt: string | null
   /** The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs. */
   taskTypes?: string[] | null
