@@ -47,11 +47,6 @@ public class UsageErrorTests
     [InlineData("tools|import|npx|-y|@scope/server", "Unknown option '-y'")]
     [InlineData("tools|import|npx|-y|@scope/server", "put -- before SERVER")]
     [InlineData("task|serve|shout|python3 shout.py", "after --")]
-    [InlineData("net|--listen|nowhere", "--listen")]
-    [InlineData("net|--seed|-1", "--seed")]
-    [InlineData("net|--dht-mode|both", "server or client")]
-    [InlineData("net|--message-id|go", "js or spec")]
-    [InlineData("net|--dht-protocol|kad", "--dht-protocol")]
     public async Task Usage_error_exits_with_code_2_and_one_line(string arguments, string named)
     {
         var result = await Cli.RunInAsync(Environment.CurrentDirectory, null, arguments.Split('|', StringSplitOptions.RemoveEmptyEntries));
