@@ -43,10 +43,10 @@ public class ChannelFaultTests(ITestOutputHelper output)
         foreach (var paid in paying.Where(c => c.Vouchers > 0))
         {
             var got = receiving.Single(c => c.ChannelId == paid.ChannelId);
-            Assert.Equal((got.Spent, got.Deposit, got.Settled, got.Refunded), (paid.Accepted, paid.Deposit, paid.Settled, paid.Refunded));
+            Assert.Equal((got.Spent, got.Deposit, got.OnCredit, got.Refunded), (paid.Accepted, paid.Deposit, paid.OnCredit, paid.Refunded));
             if (paid.Phase == "closed")
             {
-                Assert.Equal((got.Spent, got.Deposit), (got.Settled, got.Settled + got.Refunded));
+                Assert.Equal((got.Spent, got.Deposit), (got.OnCredit, got.OnCredit + got.Refunded));
             }
         }
 
