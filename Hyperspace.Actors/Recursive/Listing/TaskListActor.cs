@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -57,6 +58,7 @@ internal sealed class TaskListActor : JournaledActor
 
     private const int MinEventsPerSnapshot = 500;
     private const int MaxRemovedCursors = 10_000;
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(10);
     private readonly TaskArchive _archive;
     private readonly SnapshotPolicy _snapshots = new(MinEventsPerSnapshot);
     private readonly GroupCommit<TaskListEvent> _commits = new();
@@ -64,12 +66,16 @@ internal sealed class TaskListActor : JournaledActor
     private readonly Dictionary<TaskId, TaskListMessages.ReportEnded> _settling = [];
     private readonly HashSet<TaskId> _asking = [];
 
+    // The journal has no reported status, so the first list after a recovery reads it from these open tasks.
+    private readonly HashSet<TaskId> _unreported = [];
+
     // A list continues after a task that was removed since the previous page.
     private readonly Queue<(TaskId Id, long Position)> _removed = new();
 
     // The tasks whose requests a restart has cut off. They stay after their end, because a task can finish before its caller is back.
     private readonly List<TaskRow> _unclaimed = [];
     private TaskListState _state = new();
+    private Task<Reply<TaskView>[]>? _readingStatuses;
     private Task _archiving = Task.CompletedTask;
     private int _nextArchiveCount = TaskLimits.ArchiveBatch;
     private bool _isStopping;
@@ -81,28 +87,19 @@ internal sealed class TaskListActor : JournaledActor
         _archive = archive;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
         Recover<TaskListEvent>(Apply);
-        Recover<RecoveryCompleted>(_ => _unclaimed.AddRange(_state.Rows.Values.Where(row => row is { RepeatKey: not null, Task.EndedAt: null })));
+        Recover<RecoveryCompleted>(_ => OnRecovered());
         Command<TaskCommands.Reclaim>(reclaim => Reclaim(reclaim.RepeatKey));
         Command<TaskListMessages.Add>(Add);
         Command<TaskListMessages.Close>(close => Close(close.Task));
         Command<Archived>(OnArchived);
         Command<Unarchived>(OnUnarchived);
         Command<TaskListMessages.Remove>(remove => Remove(remove.Id));
-        Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
-        Command<TaskListMessages.ReportQuestions>(report =>
-        {
-            if (report.HasQuestions)
-            {
-                _asking.Add(report.Id);
-            }
-            else
-            {
-                _asking.Remove(report.Id);
-            }
-        });
+        Command<TaskListMessages.ReportEnded>(OnEndReported);
+        Command<TaskListMessages.ReportQuestions>(OnQuestionsReported);
+        Command<StatusesRead>(OnStatusesRead);
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
-        Command<TaskCommands.List>(List);
+        Command<TaskCommands.List>(ListWhenReported);
         Command<StopEntity>(_ =>
         {
             _isStopping = true;
@@ -126,6 +123,74 @@ internal sealed class TaskListActor : JournaledActor
 
     private static Refusal ToRefusal(Exception e) =>
         new(ErrorCodes.JournalFailed, $"The list of finished tasks is unavailable. Check the disk or the database, then retry. {e.Message}");
+
+    private void OnRecovered()
+    {
+        var open = _state.Rows.Values.Where(row => row.Task.EndedAt is null).ToList();
+        _unclaimed.AddRange(open.Where(row => row.RepeatKey is not null));
+        _unreported.UnionWith(open.Select(row => row.Task.Id));
+    }
+
+    private void OnEndReported(TaskListMessages.ReportEnded ended)
+    {
+        _unreported.Remove(ended.Id);
+        _settling[ended.Id] = ended;
+    }
+
+    private void OnQuestionsReported(TaskListMessages.ReportQuestions report)
+    {
+        _unreported.Remove(report.Id);
+        if (report.HasQuestions)
+        {
+            _asking.Add(report.Id);
+        }
+        else
+        {
+            _asking.Remove(report.Id);
+        }
+    }
+
+    private void ListWhenReported(TaskCommands.List list)
+    {
+        if (_unreported.Count == 0)
+        {
+            List(list);
+            return;
+        }
+
+        _readingStatuses ??= Task.WhenAll(_unreported.Select(ReadAsync));
+        _readingStatuses.PipeTo(Self, Sender, replies => new StatusesRead(replies, list), e => new StatusesRead([ToUnread(e.Message)], list));
+
+        Task<Reply<TaskView>> ReadAsync(TaskId id) =>
+            _registry.Get<TaskActorKeys.TaskRegion>().AskEntityAsync<TaskView>(new TaskCommands.Get(id), StatusTimeout, (_, _) => ToUnread("It is busy."));
+
+        static Refusal ToUnread(string reason) => new(ErrorCodes.Internal, reason);
+    }
+
+    // A task's own report is newer than its view. A task that is not found had not begun.
+    private void OnStatusesRead(StatusesRead read)
+    {
+        foreach (var view in read.Replies.Select(reply => reply.Value).OfType<TaskView>().Where(view => _unreported.Contains(view.Id)))
+        {
+            if (view.EndedAt is { } at)
+            {
+                OnEndReported(new(view.Id, view.Status, at));
+            }
+            else
+            {
+                OnQuestionsReported(new(view.Id, view.Status == WorkStatus.InputRequired));
+            }
+        }
+
+        if (_unreported.Count > 0 && read.Replies.FirstOrDefault(reply => reply.Refusal is { Code: not ErrorCodes.NotFound }).Refusal is { } refusal)
+        {
+            Log.Warning("A task could not be read, and is listed as working until it resumes: {0}", refusal.Message);
+        }
+
+        _unreported.Clear();
+        _readingStatuses = null;
+        List(read.List);
+    }
 
     private TaskEntry WithReportedStatus(TaskEntry task)
     {
@@ -213,6 +278,7 @@ internal sealed class TaskListActor : JournaledActor
     private void Close(TaskListEvents.Closed closed)
     {
         _settling.Remove(closed.Id);
+        _unreported.Remove(closed.Id);
         if (_state.Rows.GetValueOrDefault(closed.Id) is { Task.EndedAt: null })
         {
             Append(closed);
@@ -337,6 +403,8 @@ internal sealed class TaskListActor : JournaledActor
             _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskMessages.Resume(task.Id), ActorRefs.NoSender);
         }
     }
+
+    private sealed record StatusesRead(Reply<TaskView>[] Replies, TaskCommands.List List) : INoSerializationVerificationNeeded;
 
     private sealed record Archived(List<TaskRow> Rows, Exception? Error);
 

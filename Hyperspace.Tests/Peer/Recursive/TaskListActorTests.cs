@@ -28,6 +28,32 @@ public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Setting
         Assert.Equal((WorkStatus.Completed, start.AddSeconds(1)), (task.Status, task.EndedAt!.Value));
     }
 
+    [Theory]
+    [InlineData(WorkStatus.Working, false)]
+    [InlineData(WorkStatus.InputRequired, false)]
+    [InlineData(WorkStatus.Canceled, false)]
+    [InlineData(WorkStatus.InputRequired, true)]
+    public void First_list_after_a_restart_has_the_current_status_of_an_open_task(WorkStatus status, bool isAnsweredMeanwhile)
+    {
+        var id = new TaskId("task_1");
+        using var archive = new TaskArchive(_directory.FullName);
+        var list = Start(archive);
+        list.Tell(new TaskListMessages.Add(new(id, "sum", null, DateTimeOffset.UnixEpoch)));
+        ExpectMsg<TaskListMessages.Acknowledged>();
+        Watch(list).Tell(StopEntity.Instance);
+        ExpectTerminated(list);
+
+        list = Start(archive);
+        list.Tell(new TaskCommands.List());
+        if (isAnsweredMeanwhile)
+        {
+            list.Tell(new TaskListMessages.ReportQuestions(id, HasQuestions: false));
+        }
+
+        ReplyToGet(id, status);
+        Assert.Equal(isAnsweredMeanwhile ? WorkStatus.Working : status, Assert.Single(ExpectMsg<TaskList>().Tasks).Status);
+    }
+
     [Fact]
     public async Task Archive_reads_only_the_requested_task_types_and_the_plans()
     {
@@ -70,7 +96,9 @@ public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Setting
         Watch(list).Tell(StopEntity.Instance);
         ExpectTerminated(list);
         list = Start(archive);
-        Assert.Equal(ids.Except([ids[2]]).Reverse(), Read(new(Limit: 1000)));
+        list.Tell(new TaskCommands.List(Limit: 1000));
+        ReplyToGet(ids[0], WorkStatus.Working);
+        Assert.Equal(ids.Except([ids[2]]).Reverse(), ExpectMsg<TaskList>().Tasks.Select(task => task.Id));
         Assert.Equal([ids[599], ids[3]], Read(new(Status: WorkStatus.Failed)));
         Assert.Equal([ids[0]], Read(new(Status: WorkStatus.Working)));
         Assert.Equal([ids[9], ids[7]], Read(new(new("ses_task_0"), ids[11], Limit: 2)));
@@ -94,5 +122,17 @@ public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Setting
         _directory.Delete(recursive: true);
     }
 
-    private IActorRef Start(TaskArchive archive) => Sys.ActorOf(Props.Create(() => new TaskListActor(new ActorRegistry(), archive)));
+    private IActorRef Start(TaskArchive archive)
+    {
+        var registry = new ActorRegistry();
+        registry.Register<TaskActorKeys.TaskRegion>(TestActor);
+        return Sys.ActorOf(Props.Create(() => new TaskListActor(registry, archive)));
+    }
+
+    private void ReplyToGet(TaskId id, WorkStatus status)
+    {
+        ExpectMsg(new TaskCommands.Get(id));
+        DateTimeOffset? end = status == WorkStatus.Canceled ? DateTimeOffset.UnixEpoch : null;
+        LastSender.Tell(new TaskView(id, status, null!, default, default, DateTimeOffset.UnixEpoch, end, null, null, []));
+    }
 }

@@ -80,8 +80,7 @@ public sealed class PersistenceUpgradeTests : RealTimeTest
 
     private static async Task AnswerQuestionAsync(TestPeer alice, TestPeer bob)
     {
-        // The list shows a question only after the peer has resumed its task.
-        var asking = Assert.Single(await alice.Network.PollAsync(() => alice.CallAsync(new RecursiveList(Status: "input-required")), tasks => tasks.Count > 0));
+        var asking = Assert.Single(await alice.CallAsync(new RecursiveList(Status: "input-required")));
         Assert.Equal("Which queue?", Assert.Single((await alice.CallAsync(new RecursiveGet(asking.TaskId))).Questions).Text);
 
         await using var worker = await TaskAgent.ServeAsync(bob, "classify", (_, task) => Task.FromResult(task["answers"]![0]!["answer"]), price: 0.02);
