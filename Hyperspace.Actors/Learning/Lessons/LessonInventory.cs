@@ -52,5 +52,5 @@ public sealed class LessonInventory
     }
 
     private List<LessonEntry> SelectLessons(IEnumerable<CatalogEntry> entries, ProjectScope scope) =>
-        [.. entries.Select(entry => entry.In(scope.WithoutSharedLessons(), _directory, _catalog)).OfType<LessonEntry>()];
+        [.. entries.OfType<LessonEntry>().Select(entry => entry.In(scope.WithoutSharedLessons(), _directory, _catalog)).OfType<LessonEntry>()];
 }

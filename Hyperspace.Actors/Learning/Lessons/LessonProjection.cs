@@ -97,7 +97,12 @@ internal sealed class LessonProjection : IDisposable
 
     /// <summary>Returns a task type's lessons with the stages that they have in a scope.</summary>
     public IEnumerable<LessonInfo> List(string taskType, ProjectScope scope) =>
-        Catalog.GetAll(taskType).Select(entry => entry.In(scope, _directory, Catalog)).OfType<LessonEntry>().Select(entry => entry.Lesson);
+        Catalog
+            .GetAll(taskType)
+            .OfType<LessonEntry>()
+            .Select(entry => entry.In(scope, _directory, Catalog))
+            .OfType<LessonEntry>()
+            .Select(entry => entry.Lesson);
 
     /// <summary>Returns the latest selection and controls of one circle or private scope.</summary>
     public PlaybookPart GetPlaybook(PlaybookKey key) => Catalog.GetPlaybook(key.TaskType).GetPart(key.Audience);
