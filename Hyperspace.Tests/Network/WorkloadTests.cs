@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Network;
 public sealed class WorkloadTests
 {
     // The high seeds found a lasting report of a full disk, a leaver's lost list, and a result that was also refunded.
-    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(3, 6), 120_026, 120_064, 120_090];
+    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(2, 7), 120_026, 120_064, 120_090];
 
     [ThoroughTheory]
     [Nightly]
@@ -16,7 +16,6 @@ public sealed class WorkloadTests
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
     public async Task Peers_agree_with_the_models_after_random_faults(int seed)
     {
         var result = await Workload.RunAsync(seed);

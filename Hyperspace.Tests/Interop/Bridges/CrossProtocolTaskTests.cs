@@ -57,6 +57,7 @@ public sealed class CrossProtocolTaskTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Client_with_task_support_polls_for_the_result_and_a_client_without_it_waits()
     {
         var id = await DelegateAsync("hello");

@@ -24,6 +24,7 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
     private const string Table = "city,total\nOslo,1250\n";
 
     [ThoroughFact]
+    [Nightly]
     public async Task Model_of_an_mcp_client_receives_an_image_a_text_and_links_but_no_base64()
     {
         Skip.If(await NpmFolder.InstallAsync("agent-clients") is not null, "The MCP clients could not be installed.");
@@ -49,6 +50,7 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task File_of_one_mcp_server_reaches_a_worker_and_another_server()
     {
         using var folders = new TemporaryDirectories();
@@ -96,6 +98,7 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
     [InlineData("utf-16", "text/csv", "größe")]
     [InlineData("latin1", "text/csv; charset=iso-8859-1", "größe")]
     [InlineData("latin1", "text/csv", "unchanged")]
+    [Nightly]
     public async Task Text_in_another_charset_reaches_a_nested_string_decoded_or_is_refused(string charset, string type, string expected)
     {
         using var folders = new TemporaryDirectories();

@@ -56,6 +56,7 @@ public sealed class RouteTableTests : RealTimeTest
     [InlineData("program")]
     [InlineData("A2A 1.0")]
     [InlineData("A2A 0.3")]
+    [Nightly]
     public async Task Worker_and_caller_see_the_same_on_every_route(string kind)
     {
         var id = await ServeAsync(kind);

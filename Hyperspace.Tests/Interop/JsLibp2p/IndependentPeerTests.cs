@@ -8,6 +8,7 @@ using Hyperspace.Tests.Interop.Sdks.Scenarios;
 namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Runs examples/js-peer, which was written from the specification alone, against a peer process.</summary>
+[Nightly]
 public sealed class IndependentPeerTests
 {
     private static string Folder => Repository.PathOf("examples/js-peer");

@@ -11,6 +11,7 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// Kills the buyer or the seller, as <c>kill -9</c> would, at the steps of a funded channel. Each test covers several crash points in one history, because
 /// a child process is expensive. A peer runs in this process unless it is about to crash at a fault point.
 /// </summary>
+[Nightly]
 public sealed class DepositFaultTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong FundsMicro = 1_000_000;

@@ -63,7 +63,6 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     [InlineData("x402-server.mjs", "", 0x70, FetchPayment.Pending, 0)]
     [InlineData("x402-server.mjs", "upfront", 0x71, FetchPayment.Paid, 1000)]
     [InlineData("mppx-server.mjs", "mppx", 0x72, FetchPayment.Paid, 1000)]
-    [Partner("x402 and mppx servers")]
     public async Task Buyer_reads_the_error_of_a_failed_handler_and_whether_it_paid(string script, string variant, byte seed, FetchPayment payment, ulong cost)
     {
         var chain = await anvil.ChainAsync(808080);
@@ -82,7 +81,6 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     [ThoroughTheory]
     [InlineData("x402-server.mjs", "", "invalid_exact_evm_transaction_simulation_failed")]
     [InlineData("mppx-server.mjs", "mppx facilitator", "verification-failed")]
-    [Partner("x402 and mppx servers")]
     public async Task Buyer_without_funds_reads_the_reason_for_the_refusal(string script, string variant, string reason)
     {
         var chain = await anvil.ChainAsync(808080);
@@ -95,7 +93,6 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     }
 
     [ThoroughFact]
-    [Partner("x402 and mppx servers")]
     public async Task Route_that_wants_only_a_sign_in_gets_no_signature()
     {
         var chain = await anvil.ChainAsync(808080);
@@ -112,7 +109,6 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     [InlineData("x402-server.mjs", "upfront impatient", 0x61, "reason settlement_pending, transaction 0x")]
     [InlineData("mppx-server.mjs", "mppx impatient", 0x62, "HTTP 500, reason internal-payment-error")]
     [InlineData("mppx-server.mjs", "mppx facilitator impatient", 0x63, "HTTP 402, reason verification-failed")]
-    [Partner("x402 and mppx servers")]
     public async Task Retry_pays_nothing_more_while_the_chain_confirms_late(string script, string variant, byte seed, string reason)
     {
         var chain = await anvil.ChainAsync(808080);

@@ -13,6 +13,7 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// Kills the buyer or the seller once, as with kill -9, at each step of an HTTP payment. After the restart, the call is retried with the same idempotency key.
 /// The session, the seller's ledger and the chain must then show exactly one payment, without manual intervention.
 /// </summary>
+[Nightly]
 public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
 {
     private const decimal Price = Trading.Price;

@@ -14,6 +14,11 @@ public class PythonSdkTests
 
     [ThoroughTheory]
     [InlineData("test_generated")]
+    [InlineData("test_real_peers.RealPeers")]
+    [Partner("Python")]
+    public Task Python_SDK_matches_the_contract_and_works_with_real_peers(string module) => Python_SDK_test_module_passes(module);
+
+    [ThoroughTheory]
     [InlineData("test_calls")]
     [InlineData("test_functions")]
     [InlineData("test_typed")]
@@ -23,10 +28,8 @@ public class PythonSdkTests
     [InlineData("test_running_task")]
     [InlineData("test_streams")]
     [InlineData("test_connections")]
-    [InlineData("test_real_peers.RealPeers")]
     [InlineData("test_interrupts")]
     [InlineData("test_exits")]
-    [Partner("Python")]
     public async Task Python_SDK_test_module_passes(string module)
     {
         Skip.IfNot(await HasPythonAsync(), "python3 was not found or is older than 3.9. Install Python 3.9 or later to test the Python SDK.");

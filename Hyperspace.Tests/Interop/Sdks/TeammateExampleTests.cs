@@ -15,6 +15,7 @@ public sealed class TeammateExampleTests(TypeScriptSdk sdk, AnnouncedNetwork net
     [ThoroughTheory]
     [InlineData("own-answer", $"'{Answer}'", Answer)]
     [InlineData("whole-result", "result", "<result of step 1>")]
+    [Nightly]
     public async Task TypeScript_sample_gives_a_teammate_an_example(string taskType, string output, string shown)
     {
         var sample = Announcement

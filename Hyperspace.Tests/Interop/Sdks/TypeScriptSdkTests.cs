@@ -29,12 +29,12 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     [Partner("Circle's Bridge Kit")]
     public async Task Bridge_package_moves_USDC_between_two_local_chains()
     {
-        sdk.SkipIfUnavailable();
-        var folder = Path.GetFullPath(Path.Combine(TypeScriptSdk.Source, "..", "bridge"));
-        var missing = await NpmFolder.InstallAsync("anvil") ?? await NpmFolder.InstallAsync(folder);
-        Skip.If(missing is not null, missing);
-        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, network.Data, "npm", "test"));
+        await RunInBridgePackageAsync("npm", "run", "prepack");
+        await RunInBridgePackageAsync("node", "--test", "test/bridge.test.mjs");
     }
+
+    [ThoroughFact]
+    public Task Bridge_package_passes_all_of_its_tests() => RunInBridgePackageAsync("npm", "test");
 
     [ThoroughFact]
     public async Task Stream_is_read_incrementally_and_paid_per_token()
@@ -140,5 +140,14 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
         {
             data.Delete(recursive: true);
         }
+    }
+
+    private async Task RunInBridgePackageAsync(string command, params string[] arguments)
+    {
+        sdk.SkipIfUnavailable();
+        var folder = Path.GetFullPath(Path.Combine(TypeScriptSdk.Source, "..", "bridge"));
+        var missing = await NpmFolder.InstallAsync("anvil") ?? await NpmFolder.InstallAsync(folder);
+        Skip.If(missing is not null, missing);
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, network.Data, command, arguments));
     }
 }

@@ -61,6 +61,7 @@ public static class ModelClientContractTests
 
         [Theory]
         [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Quirk_changes_no_result(string quirk)
         {
             var provider = new ContractProvider(TimeProvider.System, quirk);
@@ -75,6 +76,7 @@ public static class ModelClientContractTests
 
         [Theory]
         [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Fault_is_explained_and_never_scored(string fault)
         {
             var provider = new ContractProvider(TimeProvider.System, fault);
@@ -100,6 +102,7 @@ public static class ModelClientContractTests
 
         [Theory]
         [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Quirk_changes_no_row_of_a_table(string quirk)
         {
             var site = await Network.StartSiteAsync(new ContractProvider(TimeProvider.System, quirk).Map);
@@ -150,6 +153,7 @@ public static class ModelClientContractTests
     {
         [Theory]
         [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Quirk_of_a_members_model_changes_no_result(string quirk)
         {
             var provider = new ContractProvider(Network.Time, quirk);
@@ -162,6 +166,7 @@ public static class ModelClientContractTests
 
         [Theory]
         [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Fault_of_an_own_model_is_explained(string fault)
         {
             var provider = new ContractProvider(Network.Time, fault);
@@ -174,11 +179,13 @@ public static class ModelClientContractTests
 
         [Theory]
         [MemberData(nameof(ContractProvider.QuirkRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Quirk_changes_no_reflection_of_the_gateway(string quirk) =>
             await AwaitLessonsAsync(await CorrectAtGatewayAsync(new(Network.Time, quirk)), 1, TimeSpan.FromMinutes(2));
 
         [Theory]
         [MemberData(nameof(ContractProvider.FaultRows), MemberType = typeof(ContractProvider))]
+        [Nightly]
         public async Task Fault_of_the_gateways_reflection_is_explained(string fault)
         {
             var provider = new ContractProvider(Network.Time, fault);

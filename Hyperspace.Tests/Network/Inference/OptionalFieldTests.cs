@@ -32,6 +32,7 @@ public sealed class OptionalFieldTests : QuirkTest
     [InlineData(true, Chat, Question + """, "reasoning_effort":"low" """, "supplied: reasoning_effort")]
     [InlineData(true, "messages", Question + """, "stop_sequences":["x"] """, "supplied: stop")]
     [InlineData(true, "messages", Question + """, "temperature":"hot" """, "Invalid temperature")]
+    [Nightly]
     public async Task Clients_own_required_or_malformed_field_gets_its_error(bool isAtMember, string api, string fields, string reason)
     {
         await StartAsync(isAtMember);
@@ -118,6 +119,7 @@ public sealed class OptionalFieldTests : QuirkTest
     [InlineData(true, Chat, "\n")]
     [InlineData(true, Chat, "")]
     [InlineData(false, "messages", "\n")]
+    [Nightly]
     public async Task Refused_stream_is_remembered_and_the_whole_answer_arrives(bool isAtMember, string api, string newLine)
     {
         const string Whole = """

@@ -28,6 +28,7 @@ public sealed class ProviderStateTests : QuirkTest
     [InlineData(false, false, "messages", Question, MessagesLoop)]
     [InlineData(true, false, "responses", "\"input\":\"Hello\"", ResponsesLoop)]
     [InlineData(false, true, "responses", "\"input\":\"A prompt that the client rewrites\"", ResponsesLoop)]
+    [Nightly]
     public async Task Tool_loop_completes_although_the_client_drops_the_signature(bool isAtMember, bool isStream, string api, string first, string second)
     {
         await StartAsync(isAtMember);

@@ -463,6 +463,7 @@ public sealed class CorrectionTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Busy_agent_with_tools_learns_its_conventions_on_the_first_day()
     {
         var random = new Random(1);

@@ -21,6 +21,7 @@ public sealed class JobReflectionTests : VirtualTimeTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public async Task Job_reads_all_corrections_without_a_timer_and_its_lessons_reach_the_circle(bool hasReflectionModel)
     {
         var provider = new ContractProvider(Network.Time) { Override = _ => ContractProvider.Error(400, "Your credit balance is too low.") };

@@ -69,6 +69,7 @@ public sealed class ReflectionFaultTests : VirtualTimeTest
     [Theory]
     [InlineData(1)]
     [InlineData(24 * 60)]
+    [Nightly]
     public async Task New_correction_retries_the_runs_that_an_unknown_refusal_set_aside(int minutes)
     {
         _provider.Override = _ => ContractProvider.Error(400, "Nein.");

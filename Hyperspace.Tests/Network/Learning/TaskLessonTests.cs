@@ -187,6 +187,7 @@ public sealed class TaskLessonTests : TaskLearningTest
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public async Task Caller_holds_tasks_out_and_measures_its_playbook(bool usesMiddleware)
     {
         await Buyer.StopAsync();

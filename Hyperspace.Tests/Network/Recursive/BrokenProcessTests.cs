@@ -20,6 +20,7 @@ public sealed class BrokenProcessTests(ITestOutputHelper output) : VirtualTimeTe
     [InlineData(60, 100, 2, 1, true)]
     [InlineData(1, 8, 8, 1, false)]
     [InlineData(3, 1, 1, 30, false)]
+    [Nightly]
     public async Task Batches_finish_beside_a_broken_process(int count, int brokenSlots, int healthySlots, int seconds, bool areStrangers)
     {
         var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: areStrangers);

@@ -57,6 +57,7 @@ public sealed class JudgementTests : VirtualTimeTest
 
     [ThoroughTheory]
     [MemberData(nameof(Corrections))]
+    [Nightly]
     public async Task Later_verdict_decides_selection_and_reputation_unless_the_task_itself_was_rated(string first, string second, bool isFirstRight)
     {
         List<(string Session, TaskResult Task)> work = [];

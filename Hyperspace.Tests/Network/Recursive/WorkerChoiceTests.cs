@@ -31,6 +31,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
     [InlineData("recordTrajectory")]
     [InlineData("rating of the session")]
     [InlineData("rating of the peer")]
+    [Nightly]
     public async Task Correct_worker_replaces_a_cheaper_wrong_one(string feedback)
     {
         await using var wrong = await ServeAsync(1, "sum", 5, 0.001);

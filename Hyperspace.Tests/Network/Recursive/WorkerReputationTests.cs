@@ -14,6 +14,7 @@ public sealed class WorkerReputationTests : VirtualTimeTest
     [InlineData(0.0, -1)]
     [InlineData(null, 0)]
     [InlineData(1.0, 1)]
+    [Nightly]
     public async Task Only_rated_answers_move_a_workers_reputation_at_both_buyers(double? reward, int direction)
     {
         var (first, seller, _) = await Network.StartTradeAsync(areStrangers: true);

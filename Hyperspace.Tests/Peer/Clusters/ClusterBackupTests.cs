@@ -23,6 +23,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests that the backup of a cluster restores to an ordinary peer.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class ClusterBackupTests(PostgresServer server) : IDisposable
 {
     private const int Buyers = 4;

@@ -19,6 +19,7 @@ using Hyperspace.Tests.Recursive;
 namespace Hyperspace.Tests.Clusters;
 
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class FileFailoverTests(PostgresServer server)
 {
     private const decimal Price = 0.001m;

@@ -18,6 +18,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests remote agents whose requests reach a follower, and the contract that it shares with the leader.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class FollowerAgentTests(PostgresServer server)
 {
     private static readonly AgentStep Advice = new(Model: "m", Tools: ["refund"], Task: "Refund order 7.");

@@ -10,6 +10,7 @@ using Npgsql;
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Compares the peer with <c>psql</c> on a real server that has TLS, SCRAM and weaker logins.</summary>
+[Nightly]
 public sealed class HostedDatabaseTests : IAsyncLifetime
 {
     private const string Session =

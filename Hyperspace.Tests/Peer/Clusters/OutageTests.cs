@@ -23,6 +23,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests the peer's side of heartbeats and outages. <c>Hyperspace.Benchmarks/Jobs/outages.mjs</c> injects the faults into real processes.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class OutageTests(PostgresServer server)
 {
     [ThoroughFact]

@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests payments between two real processes that store their journals in PostgreSQL.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class PostgresPaymentTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]

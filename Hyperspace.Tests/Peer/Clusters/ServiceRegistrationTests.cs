@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Many services are created on first use, so a start alone would not reveal a missing dependency.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class ServiceRegistrationTests(PostgresServer server)
 {
     [ThoroughFact]

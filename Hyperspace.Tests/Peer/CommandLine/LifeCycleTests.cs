@@ -20,6 +20,7 @@ public sealed class LifeCycleTests : IDisposable
     public Task CI_job_and_rebuilt_dev_container_receive_the_lessons() => RunAsync("recipes");
 
     [ThoroughFact]
+    [Nightly]
     public Task Bad_input_unusable_clients_and_a_failed_restart_do_no_lasting_harm() => RunAsync("mishaps");
 
     [ThoroughFact]

@@ -68,6 +68,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Model_learns_without_the_test_cases_and_changes_the_playbook_only_on_request()
     {
         var peer = await Network.StartAsync("alice");
@@ -112,6 +113,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Sorted_prose_is_split_by_hash_and_judged_by_the_model_and_a_wrong_column_stops_once()
     {
         var requests = 0;

@@ -58,6 +58,7 @@ public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
     }
 
     [Fact]
+    [Nightly]
     public async Task Mcp_command_bypasses_the_proxy()
     {
         using var mcp = Cli.Start(_environment, "mcp", "--data", _peer.DataDirectory);

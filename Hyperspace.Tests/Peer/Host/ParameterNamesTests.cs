@@ -15,6 +15,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     private static readonly string TooLong = new('x', (1024 * 1024) + 1);
 
     [Fact]
+    [Nightly]
     public async Task Invalid_value_is_rejected_with_the_parameter_name()
     {
         // Any JSON that fits into a request is a valid task output, and the peer shortens the values of a run.
@@ -34,6 +35,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     }
 
     [Fact]
+    [Nightly]
     public async Task Unknown_parameter_is_rejected_with_the_closest_known_name()
     {
         var places = AllMembers().ToList();

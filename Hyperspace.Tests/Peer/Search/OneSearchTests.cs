@@ -15,6 +15,7 @@ public sealed class OneSearchTests : RealTimeTest
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Nightly]
     public async Task Every_kind_ranks_the_same_text_first(bool hasModel)
     {
         List<(string Text, string Query)> cases =
@@ -53,6 +54,7 @@ public sealed class OneSearchTests : RealTimeTest
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Nightly]
     public async Task Hooks_get_only_lessons_that_apply_and_recall_also_gets_weak_matches(bool hasModel)
     {
         (string Lesson, string Mode, string Related, string Unrelated)[] cases =

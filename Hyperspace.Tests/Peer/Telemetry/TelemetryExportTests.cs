@@ -59,6 +59,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Signal_uses_its_own_endpoint_and_headers()
     {
         await using var traces = await OtlpCollector.StartAsync();
@@ -83,6 +84,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData("http/protobuf", "404")]
     [InlineData("grpc", "_PROTOCOL")]
+    [Nightly]
     public async Task Export_failure_is_logged_with_the_collector_address(string protocol, string words)
     {
         var environment = new Dictionary<string, string>

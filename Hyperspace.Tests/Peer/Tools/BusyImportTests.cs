@@ -130,6 +130,7 @@ public sealed class BusyImportTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Call_waits_for_a_reconnection_within_its_own_deadline()
     {
         var tool = await ImportAsync("mcp");
@@ -245,6 +246,7 @@ public sealed class BusyImportTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Changed_tool_list_is_fetched_when_the_limit_ends()
     {
         using var http = new HttpClient(McpServerHandshake.CreateHttpHandler(new(Url)));

@@ -54,6 +54,7 @@ public sealed partial class SdkScenarioTests
         });
 
     [ThoroughFact]
+    [Nightly]
     public async Task Values_and_names_reach_another_peer_and_a_later_step()
     {
         const string Numbers = "[1234567890123456789,0.12345678901234567890123456789012345]";

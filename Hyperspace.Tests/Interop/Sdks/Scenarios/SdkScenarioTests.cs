@@ -34,6 +34,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
         });
 
     [ThoroughFact]
+    [Nightly]
     public Task Serving_a_name_again_replaces_its_handler() =>
         EachAsync(async sdk =>
         {
@@ -96,6 +97,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
         });
 
     [ThoroughFact]
+    [Nightly]
     public Task Burst_of_any_method_succeeds() => BurstAsync(tasks: 100, notes: 150);
 
     [ThoroughFact]
@@ -255,6 +257,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
         });
 
     [ThoroughFact]
+    [Nightly]
     public Task Burst_without_a_worker_is_counted_whole_and_logged_once() =>
         EachAsync(async sdk =>
         {

@@ -15,6 +15,7 @@ namespace Hyperspace.Tests.Micropayments.Transfers;
 
 /// <summary>Tests payments between complete peers while the node refuses requests, lags or reorganizes. The facilitator is the real one.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class PublicNodeTests(BaseChainFixture fixture) : RealTimeTest(usesTcp: true), IClassFixture<BaseChainFixture>
 {
     private const ulong FundsMicro = 5_000_000;
