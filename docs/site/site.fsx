@@ -37,6 +37,10 @@ let createFile (path: string) =
     file.Directory.Create()
     file.FullName
 
+/// GitHub needs an escaped pipe in a table's code span, but DocFX would show the backslash.
+let unescapePipes (markdown: string) =
+    Regex.Replace(markdown, @"(?m)^\|.*", fun row -> Regex.Replace(row.Value, "`[^`]+`", fun code -> code.Value.Replace(@"\|", "|")))
+
 let staged = HashSet<string>()
 
 /// Copies a file and everything that it links to. A source file or a folder becomes a page, so that the site needs no repository host.
@@ -51,7 +55,7 @@ let rec stage (path: string) =
         elif isImage path then
             File.Copy(path, createFile (sitePath path))
         elif path.EndsWith ".md" then
-            write (stageLinks path (File.ReadAllText path))
+            write (stageLinks path (unescapePipes (File.ReadAllText path)))
         else
             write $"{header}``````{Path.GetExtension(path).TrimStart '.'}\n{File.ReadAllText(path).TrimEnd()}\n``````\n"
 
