@@ -120,7 +120,12 @@ internal static class LedgerCommand
             Print.Lines(difference);
         }
 
-        Print.Fields(audit with { Differences = null! });
+        foreach (var skipped in audit.Skipped)
+        {
+            Print.Lines($"This version cannot read the events of type '{skipped.Manifest}', and skipped {skipped.Count}. Upgrade Hyperspace to include them.");
+        }
+
+        Print.Fields(audit with { Differences = null!, Skipped = null! });
     }
 
     private static void PrintSettlements(Settlements settlements)
