@@ -1,10 +1,13 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Transport;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests how a real peer behaves while its journal is temporarily unwritable.</summary>
+/// <remarks>Other tests' garbage can suspend the whole process until a lock's timeout has passed, because SQLite waits in native code.</remarks>
+[Collection(WholeProcess.Name)]
 public sealed class JournalFailureTests : IAsyncLifetime
 {
     private static readonly Uri Nowhere = new("http://127.0.0.1:1");
@@ -70,11 +73,9 @@ public sealed class JournalFailureTests : IAsyncLifetime
         using (var held = other.BeginTransaction())
         {
             var waiting = RegisterAsync("patient", Nowhere);
-
-            // This blocks, because an await can resume after the lock's timeout while other tests occupy the threads.
             Assert.False(SpinWait.SpinUntil(() => waiting.IsCompleted, 500));
             held.Rollback();
-            Assert.NotNull((await waiting)["result"]);
+            Assert.Null((await waiting)["error"]);
         }
 
         using (other.BeginTransaction())
