@@ -132,6 +132,7 @@ public sealed class AgentStepTests : VirtualTimeTest
     [InlineData("""{"content":[{"type":"text","text":"{\"success\":false,\"error\":\"No table.\"}"}],"isError":true}""", true, "No table.")]
     [InlineData("""{"success":false,"error":"No table.","code":"E1"}""", false, "No table.; \"code\": \"E1\"")]
     [InlineData("""{"error":"No stock."} 0.001 USDC was refunded.""", false, "No stock.")]
+    [Nightly]
     public async Task Error_in_a_json_result_is_recorded_with_its_reason_first(string output, bool isOk, string error)
     {
         var peer = await Network.StartAsync("peer");
@@ -143,6 +144,7 @@ public sealed class AgentStepTests : VirtualTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Correction_can_be_json_or_a_long_draft_also_at_a_teammate()
     {
         var peers = await Network.StartCircleAsync(2);
@@ -262,6 +264,7 @@ public sealed class AgentStepTests : VirtualTimeTest
     [Theory]
     [InlineData(null)]
     [InlineData("stored-by-the-service")]
+    [Nightly]
     public async Task Run_that_the_framework_abandons_is_recorded_at_disposal(string? conversationId)
     {
         var peer = await Network.StartAsync("peer");

@@ -40,13 +40,15 @@ public class PythonSdkTests
 
     [ThoroughFact]
     [Partner("pydantic")]
+    public Task Python_SDK_accepts_pydantic_models() => AssertPassesAsync(Folder, PythonWithPydantic, "-m", "unittest", "tests.test_pydantic");
+
+    [ThoroughFact]
     public Task Python_SDK_tests_pass_with_pydantic() =>
         AssertPassesAsync(
             Folder,
             PythonWithPydantic,
             "-m",
             "unittest",
-            "tests.test_pydantic",
             "tests.test_functions",
             "tests.test_typed",
             "tests.test_values",

@@ -387,6 +387,7 @@ public sealed class ForwardingTests : VirtualTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Large_playbook_keeps_the_prompts_prefix_and_each_turn_has_its_lesson()
     {
         await StartAsync();

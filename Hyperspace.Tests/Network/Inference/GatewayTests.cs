@@ -208,6 +208,7 @@ public sealed class GatewayTests : VirtualTimeTest
     [InlineData(BackendKind.OpenAiCompatible, "metadata")]
     [InlineData(BackendKind.Ollama, "metadata tool_choice")]
     [InlineData(BackendKind.Ollama, "metadata tool_choice", true)]
+    [Nightly]
     public async Task Fields_without_effect_at_the_backend_are_named(BackendKind kind, string expected, bool isAtMember = false)
     {
         const string Body = """{"model":"m","input":"Hi","metadata":{"a":"b"},"tools":[{"type":"function","name":"f"}],"tool_choice":"required"}""";

@@ -247,6 +247,7 @@ public sealed class FeedbackTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Holdout_proves_a_gain()
     {
         await TeachAsync();

@@ -61,6 +61,7 @@ public sealed class PlanReviewTests : TaskLearningTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Plan_of_250_steps_waits_and_is_exported_as_250_rows()
     {
         await using var worker = await ServeAsync(Buyer, answer: task => $"re {task["task"]}");

@@ -94,6 +94,7 @@ public sealed class FairnessTests : VirtualTimeTest
     [InlineData(500, false, 1)]
     [InlineData(500, true, 0)]
     [InlineData(502, true, 1)]
+    [Nightly]
     public async Task Arguments_that_cause_status_500_leave_a_working_tool_available(int probeStatus, bool areStrangers, int successes)
     {
         var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: areStrangers);

@@ -157,6 +157,7 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Peer_joins_a_circle_whose_log_exceeds_one_message()
     {
         await Task.WhenAll(_lee.StopAsync(), _carol.StopAsync());

@@ -20,6 +20,7 @@ public sealed class BadWorkerTests : MarketTest
     [InlineData("hangs", 0)]
     [InlineData("sleeps", 1)]
     [InlineData("overcharges", 0)]
+    [Nightly]
     public async Task One_bad_stranger_neither_delays_a_job_nor_the_next(string fault, int paidTwice)
     {
         await StartAsync(2);
@@ -54,6 +55,7 @@ public sealed class BadWorkerTests : MarketTest
     [Theory]
     [InlineData(10)]
     [InlineData(60)]
+    [Nightly]
     public async Task Plan_outlasts_an_outage_of_its_only_worker(int seconds)
     {
         await StartAsync(1);
@@ -138,6 +140,7 @@ public sealed class BadWorkerTests : MarketTest
     [InlineData(4, false)]
     [InlineData(10, false)]
     [InlineData(40, false)]
+    [Nightly]
     public async Task Bad_items_that_are_resumed_or_sent_again_fail_within_45_seconds(int count, bool isPlan)
     {
         await StartAsync(1);
@@ -159,6 +162,7 @@ public sealed class BadWorkerTests : MarketTest
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Nightly]
     public async Task Small_batch_outlasts_an_outage_of_two_minutes_although_each_of_its_steps_has_failed(bool isPlan)
     {
         await StartAsync(1);
@@ -293,6 +297,7 @@ public sealed class BadWorkerTests : MarketTest
     [Theory]
     [InlineData(3, 100)]
     [InlineData(10, 200)]
+    [Nightly]
     public async Task Cheap_stranger_that_hangs_does_not_exclude_an_honest_one(int priceRatio, int maxSeconds)
     {
         await StartAsync(2);
@@ -430,6 +435,7 @@ public sealed class BadWorkerTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Rating_acts_on_a_running_job_at_once()
     {
         await StartAsync(2);

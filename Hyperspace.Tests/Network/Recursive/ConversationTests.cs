@@ -87,6 +87,7 @@ public sealed class ConversationTests : VirtualTimeTest
     [InlineData("fails")]
     [InlineData("is lost")]
     [InlineData("outlasts a restart")]
+    [Nightly]
     public async Task Concurrent_first_turns_are_answered_by_one_worker(string firstWorker)
     {
         var peers = await Network.StartCircleAsync(3);

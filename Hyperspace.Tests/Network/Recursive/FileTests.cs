@@ -79,6 +79,7 @@ public sealed class FileTests : VirtualTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Small_files_share_their_round_trips()
     {
         await StartAsync();
@@ -206,6 +207,7 @@ public sealed class FileTests : VirtualTimeTest
     [InlineData("echo", true)]
     [InlineData("make", false)]
     [InlineData("make", true)]
+    [Nightly]
     public async Task Transfer_may_outlast_the_limit_on_silence(string work, bool isInterrupted)
     {
         await StartAsync();

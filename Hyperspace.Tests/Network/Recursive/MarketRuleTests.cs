@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Recursive;
 public sealed class MarketRuleTests : MarketTest
 {
     [Fact]
+    [Nightly]
     public async Task One_cheap_slow_worker_does_not_exclude_two_others()
     {
         await StartAsync(3);
@@ -24,6 +25,7 @@ public sealed class MarketRuleTests : MarketTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public async Task Cheap_newcomer_does_not_exclude_a_well_rated_or_trusted_worker(bool isTrusted)
     {
         await StartAsync(2);
@@ -54,6 +56,7 @@ public sealed class MarketRuleTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Worker_that_holds_every_third_step_runs_out_of_room()
     {
         await StartAsync(2);
@@ -77,6 +80,7 @@ public sealed class MarketRuleTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Worker_that_stays_busy_gives_way_to_one_with_a_bad_rating()
     {
         await StartAsync(2);
@@ -112,6 +116,7 @@ public sealed class MarketRuleTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Retry_goes_to_a_worker_that_has_delivered()
     {
         await StartAsync(3);

@@ -16,6 +16,7 @@ public sealed class SlowStartTests : MarketTest
     [InlineData(999, false)]
     [InlineData(10, false)]
     [InlineData(200, true)]
+    [Nightly]
     public async Task Cheap_liars_hold_one_step_each_and_exclude_nobody(int priceMicro, bool isBusy)
     {
         await StartAsync(4);
@@ -41,6 +42,7 @@ public sealed class SlowStartTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Cheap_worker_that_never_admits_to_being_full_overflows()
     {
         await StartAsync(2);
@@ -100,6 +102,7 @@ public sealed class SlowStartTests : MarketTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Buyer_that_rates_only_mistakes_keeps_all_slots()
     {
         await StartAsync(2);
@@ -114,6 +117,7 @@ public sealed class SlowStartTests : MarketTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public async Task Bad_rating_of_another_buyer_counts_only_if_that_buyer_is_trusted(bool isTrusted)
     {
         await StartAsync(3);
@@ -179,6 +183,7 @@ public sealed class SlowStartTests : MarketTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public async Task Cheap_identities_cannot_use_up_the_attempts_of_a_lone_task(bool rejects)
     {
         await StartAsync(5);
@@ -194,6 +199,7 @@ public sealed class SlowStartTests : MarketTest
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Nightly]
     public async Task Lone_tasks_fail_within_45_seconds_but_outlast_an_outage_of_20(int workers)
     {
         await StartAsync(workers);

@@ -43,6 +43,7 @@ public sealed class WaitingTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Short_jobs_of_another_caller_and_another_session_do_not_wait_for_a_long_one()
     {
         await Network.StartCircleAsync(3);
@@ -60,6 +61,7 @@ public sealed class WaitingTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Worker_rated_zero_gets_no_overflow()
     {
         await Network.StartCircleAsync(3);
@@ -72,6 +74,7 @@ public sealed class WaitingTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Long_unrated_batch_keeps_the_ratings_that_limit_a_worse_worker_to_trials()
     {
         await Network.StartStrangersAsync(3);

@@ -116,6 +116,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Better_newcomer_takes_over_although_it_costs_more()
     {
         await using var veteran = await ServeAsync(1, "sum", 7, 0);

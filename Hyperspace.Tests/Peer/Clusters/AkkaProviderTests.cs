@@ -134,6 +134,7 @@ public sealed class AkkaProviderTests : RealTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Session_with_a_full_trace_ends_with_its_newest_steps()
     {
         const int Calls = 140;

@@ -246,6 +246,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Client_reaches_the_peer_through_a_forwarded_port()
     {
         using var front = new TcpListener(IPAddress.Loopback, 0);

@@ -76,6 +76,7 @@ public sealed class BatchRowTests : BatchTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Refused_rows_are_grouped_and_a_refused_account_stops_the_command()
     {
         Provider.Override = request => GetRow(request.Body)!.Contains("fees") ? ContractProvider.Error(400, "Flagged.", "content_filter") : Route(request);

@@ -163,6 +163,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Loopback_address_from_the_environment_is_saved_but_the_api_port_is_not()
     {
         var ports = new Dictionary<string, string> { ["HYPERSPACE_API_PORT"] = "0", ["HYPERSPACE_LISTEN"] = "/ip4/127.0.0.1/tcp/0" };

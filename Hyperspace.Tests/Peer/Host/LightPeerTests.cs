@@ -12,6 +12,7 @@ public class LightPeerTests
     [Theory]
     [InlineData("tool.register", """{"name":"x","description":"d","capabilities":[],"inputSchema":{},"provider":{"type":"builtin","tool":"fetch-page"}}""")]
     [InlineData("bridge.registerMCPServer", """{"url":"stdio:///no/such/command"}""")]
+    [Nightly]
     public async Task Light_peer_rejects_tool_registration_and_suggests_the_full_profile(string method, string parameters)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-light-");

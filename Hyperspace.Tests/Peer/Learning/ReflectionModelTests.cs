@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Learning;
 public sealed class ReflectionModelTests : RealTimeTest
 {
     [ThoroughFact]
+    [Nightly]
     public async Task Configured_model_reflects_on_plain_runs_in_the_background()
     {
         await using var stub = await StubModel.StartAsync();

@@ -243,6 +243,7 @@ public sealed class SqliteRunStoreTests : RunStoreContract
 
 [Collection(PostgresCollection.Name)]
 [ThoroughClass]
+[Nightly]
 public sealed class PostgresRunStoreTests(PostgresServer server) : RunStoreContract
 {
     private protected override async Task<IRunDatabase> CreateDatabaseAsync(string folder)

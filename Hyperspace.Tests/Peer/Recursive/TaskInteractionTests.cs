@@ -311,6 +311,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Program_that_leaves_a_background_process_completes_when_it_exits()
     {
         // The background process holds stdout for as long as the serve command runs.

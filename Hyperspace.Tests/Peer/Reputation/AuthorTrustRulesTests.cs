@@ -236,6 +236,7 @@ public sealed class AuthorTrustRulesTests
     }
 
     [ThoroughFact]
+    [Nightly]
     public void Consensus_of_a_thousand_authors_uses_a_bounded_jury()
     {
         var random = new Random(9);

@@ -25,6 +25,7 @@ public sealed class RecallSearchTests
 
     /// <summary>Guards the retrieval quality that the <c>lessons</c> benchmark measures.</summary>
     [ThoroughFact]
+    [Nightly]
     public void Development_queries_find_their_lessons_and_unrelated_queries_find_none()
     {
         AddSampleLessons();

@@ -35,6 +35,7 @@ public sealed class DocumentIndexTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Canceled_indexing_resumes_where_it_stopped()
     {
         var text = string.Concat(Enumerable.Repeat("Quokkas live on islands.\n\n", 10));

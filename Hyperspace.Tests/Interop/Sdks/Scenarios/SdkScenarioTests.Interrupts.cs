@@ -85,10 +85,12 @@ public sealed partial class SdkScenarioTests
     [InlineData("session", "INT", KilledBySigint, "canceled")]
     [InlineData("keys", "INT", KilledBySigint, "working")]
     [InlineData("plain", "TERM", 143, "working")]
+    [Nightly]
     public Task Signal_ends_a_script_as_usual_and_only_Ctrl_C_cancels_its_tasks(string mode, string signal, int exitCode, string state) =>
         Task.WhenAll(Scripts.Select(script => SignalAsync(script, mode, signal, exitCode, state)));
 
     [ThoroughFact]
+    [Nightly]
     public Task Script_that_handles_Ctrl_C_keeps_its_tasks() =>
         Task.WhenAll(
             Scripts.Select(async script =>
@@ -107,10 +109,12 @@ public sealed partial class SdkScenarioTests
     [InlineData("typescript", "exit", 7)]
     [InlineData("typescript", "signal-exit", KilledBySigint)]
     [InlineData("csharp", "exit", 7)]
+    [Nightly]
     public Task Handler_that_ends_its_script_at_Ctrl_C_cancels_its_tasks(string script, string mode, int exitCode) =>
         SignalAsync(script, mode, "INT", exitCode, "canceled");
 
     [ThoroughFact]
+    [Nightly]
     public async Task Ctrl_C_ends_a_script_whose_peer_does_not_answer()
     {
         var since = TimeProvider.System.GetUtcNow();

@@ -274,6 +274,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
 
     // The peer's clock is real. TaskExecutionDecisionTests waits for days.
     [ThoroughFact]
+    [Nightly]
     public async Task Approval_waits_across_a_restart_of_the_peer()
     {
         var waiting = new ConcurrentDictionary<ISdkDriver, string>();
@@ -345,6 +346,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Transfer_of_a_file_survives_lost_connections()
     {
         var text = Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(3_000_000, lowercase: true));
@@ -380,6 +382,7 @@ public sealed partial class SdkScenarioTests(SdkTestbed bed) : IClassFixture<Sdk
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Waiting_answer_and_resumption_survive_a_restart_of_the_peer()
     {
         bed.Package.SkipIfUnavailable();

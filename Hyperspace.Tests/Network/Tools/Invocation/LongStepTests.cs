@@ -51,6 +51,7 @@ public sealed class LongStepTests(McpServersFixture servers) : VirtualTimeTest, 
     [Theory]
     [InlineData(Seller.Self)]
     [InlineData(Seller.Member)]
+    [Nightly]
     public async Task Programs_tool_that_reports_progress_needs_no_timeout(Seller seller)
     {
         await StartAsync(seller);
@@ -79,6 +80,7 @@ public sealed class LongStepTests(McpServersFixture servers) : VirtualTimeTest, 
     [InlineData(Seller.Self, "http")]
     [InlineData(Seller.Member, "stdio")]
     [InlineData(Seller.Member, "http")]
+    [Nightly]
     public async Task Mcp_tool_that_reports_progress_runs_within_the_steps_timeout(Seller seller, string transport)
     {
         await StartAsync(seller);

@@ -55,6 +55,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     [InlineData("""{"lessons":[{"text":"Send cents.","tool":"nothing"}]}""", "no network tool has that name", 1)]
     [InlineData("""{"wrong":["0123abcd"]}""", "was not rated", 0)]
     [InlineData("""{"wrong":["0123abcd"],"lessons":[{"text":"Send cents."}]}""", "was not rated", 1)]
+    [Nightly]
     public async Task Faulty_report_names_the_fault_and_records_only_valid_lessons(string report, string fault, int lessons)
     {
         var peer = await Network.StartAsync("ada");
@@ -229,6 +230,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     }
 
     [Fact]
+    [Nightly]
     public async Task Lessons_of_one_agent_reach_an_agent_at_another_peer_wherever_it_meets_the_tool()
     {
         await using var backend = await CountingTool.StartAsync();
