@@ -322,23 +322,21 @@ public class FollowerToolCallTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Paid_calls_are_rejected_while_the_journal_is_unavailable_and_served_after_it_recovers()
+    public async Task Paid_call_waits_while_the_journal_is_unavailable_and_runs_once_after_it_recovers()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var buyer = await cluster.DirectBuyerAtAsync(await cluster.JoinAsync());
         var runs = cluster.Tool.Served;
         await Eventually.TrueAsync(async () => await PostgresServer.QueryAsync<long>(cluster.Database, "SELECT count(*) FROM hyperspace.outcomes") == runs);
         await PostgresServer.QueryAsync<int>(cluster.Database, "ALTER TABLE hyperspace.payments_journal RENAME TO away; SELECT 1");
-        for (var number = 1; number <= 3; number++)
-        {
-            var refused = await Assert.ThrowsAsync<CommandException>(() => buyer.BuyAsync(cluster.Leader, number).WaitAsync(HangGuard.Timeout));
-            Assert.Contains("journal", refused.Message, StringComparison.Ordinal);
-        }
+        var patient = buyer.BuyAsync(cluster.Leader, 1);
+        await Assert.ThrowsAsync<CommandException>(() => buyer.BuyAsync(cluster.Leader, 2, timeoutMs: 3_000).WaitAsync(HangGuard.Timeout));
 
-        Assert.Equal(runs, cluster.Tool.Served);
+        Assert.Equal((false, runs), (patient.IsCompleted, cluster.Tool.Served));
         await PostgresServer.QueryAsync<int>(cluster.Database, "ALTER TABLE hyperspace.away RENAME TO payments_journal; SELECT 1");
+        Assert.True((await patient)["ok"]!.GetValue<bool>());
         await Eventually.TrueAsync(async () => (await buyer.CallAsync("micropayments.channel.list")).AsArray().All(c => !c!["inFlight"]!.GetValue<bool>()));
-        Assert.True((await buyer.BuyAsync(cluster.Leader, 4))["ok"]!.GetValue<bool>());
+        Assert.Equal(runs + 1, cluster.Tool.Served);
     }
 
     [ThoroughFact]
